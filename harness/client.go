@@ -117,12 +117,6 @@ type ReplicaReader interface {
 	ReadReplica(ctx context.Context, c Cluster, n NodeID, key string) (Reading, error)
 }
 
-// A Gossiper is a target that knows whether its nodes exchange messages when idle. If they do, a
-// partition is verified only if it dropped packets. If they do not, it may drop none.
-type Gossiper interface {
-	Gossips() bool
-}
-
 // An Auditor is a target whose nodes can check their own invariants, for example that their hash
 // trees match their records.
 type Auditor interface {
@@ -140,6 +134,7 @@ type Scrubber interface {
 // left.
 type Quiescer interface {
 	// Quiet returns "" if no hints are pending and all replicas have compared equal since the last
-	// write. Otherwise it describes the remaining work.
-	Quiet(ctx context.Context, c Cluster) (reason string, err error)
+	// write. Otherwise it describes the remaining work. The nodes in mayBeDown need not answer,
+	// because a fault has damaged their data.
+	Quiet(ctx context.Context, c Cluster, mayBeDown []NodeID) (reason string, err error)
 }

@@ -16,6 +16,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -76,7 +77,7 @@ func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 // nonGossipingStore is a store whose nodes do not all talk to each other.
 type nonGossipingStore struct{ harness.Target }
 
-func (nonGossipingStore) Gossips() bool { return false }
+func (nonGossipingStore) Traits() optional.Traits { return optional.Traits{HasIdleLinks: true} }
 
 // Each case gives the fake backend a defect, which verification must detect.
 func TestPartitionFailuresAreDetected(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/grudge"
 	"cartwheel/nemesis/schedule"
 )
@@ -95,8 +96,7 @@ func (p *Packet) kinds() []string { return []string{PacketKind} }
 
 // Meet asks the store whether all of its nodes talk to each other.
 func (p *Packet) Meet(t harness.Target) {
-	g, ok := t.(harness.Gossiper)
-	p.allowIdleLinks = ok && !g.Gossips()
+	p.allowIdleLinks = optional.TraitsOf(t).HasIdleLinks
 }
 
 // Check requires a cluster of at least two nodes that can shape links. It must support all named

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/grudge"
 	"cartwheel/nemesis/schedule"
@@ -114,8 +115,7 @@ func (p *Partition) Name() string { return partitionFaults.flagValue(p.Names) }
 // Meet asks the target whether a partition must drop packets to be verified, and for its zones.
 func (p *Partition) Meet(t harness.Target) {
 	p.zonePlanner.Meet(t)
-	g, ok := t.(harness.Gossiper)
-	p.allowZeroDrops = ok && !g.Gossips()
+	p.allowZeroDrops = optional.TraitsOf(t).HasIdleLinks
 }
 
 func (p *Partition) kinds() []string { return []string{PartitionKind} }

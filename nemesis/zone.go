@@ -24,11 +24,7 @@ func zoneFaultMaker() schedule.Maker {
 type zonePlanner struct{ zones harness.Zones }
 
 // Meet asks the target for the zones of its nodes.
-func (z *zonePlanner) Meet(t harness.Target) {
-	if zoned, ok := t.(optional.ZoneLister); ok {
-		z.zones = zoned.Zones()
-	}
-}
+func (z *zonePlanner) Meet(t harness.Target) { z.zones = optional.TraitsOf(t).Zones }
 
 // checkZones returns an error if the names ask for a zone, and no other zone would remain.
 func (z *zonePlanner) checkZones(kind string, names []string, c harness.Cluster) error {

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -18,7 +19,7 @@ type zonedTarget struct {
 	zones harness.Zones
 }
 
-func (t zonedTarget) Zones() harness.Zones { return t.zones }
+func (t zonedTarget) Traits() optional.Traits { return optional.Traits{Zones: t.zones} }
 
 func TestZoneFaultsTakeEachZoneInTurn(t *testing.T) {
 	c := fake.New(5)

@@ -10,6 +10,8 @@ import (
 )
 
 var (
+	_ optional.Wrapper         = planAwareFilteredChecker{}
+	_ optional.Wrapper         = filteredChecker{}
 	_ optional.IndexSharer     = filteredChecker{}
 	_ optional.WorkloadChecker = filteredChecker{}
 )
@@ -93,7 +95,7 @@ func (c filteredChecker) CheckBatches(ctx context.Context, h *batch.History) har
 	return f
 }
 
-// Alone returns a copy of the checker that builds its own index; see [ShareIndex].
+// Alone returns a copy of the checker that builds its own index; see [index.Share].
 func (c filteredChecker) Alone() harness.Checker {
 	section := &keyFilter{matches: c.section.matches, workload: c.Workload()}
 	return filteredChecker{withOwnIndex(c.Checker), c.name, section}
@@ -114,4 +116,14 @@ func withOwnIndex(c harness.Checker) harness.Checker {
 		return member.Alone()
 	}
 	return c
+}
+
+func (c filteredChecker) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	c.Checker = change(c.Checker)
+	return c
+}
+
+func (a planAwareFilteredChecker) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	a.Checker = change(a.Checker)
+	return a
 }

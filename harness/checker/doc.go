@@ -1,5 +1,6 @@
 // Package checker checks histories. It lists the checkers, and decides from a store's claims which
-// anomalies violate a guarantee. Other code imports this package rather than its subpackages.
+// anomalies violate a guarantee. Its constructors, such as [Sanity], return checkers that enforce
+// only what every Dynamo-style store guarantees; [Under] sets other claims.
 //
 // The checkers are in subpackages, grouped by the question that they ask. The documentation of
 // each has a worked example.
@@ -11,8 +12,8 @@
 //   - availability: did the store serve every request that it had to serve?
 //   - event: did the run exercise the behavior that it is meant to test?
 //
-// They share four packages: index groups the history by key, timeline tracks the faults, finding
-// collects anomalies, and story formats their explanations.
+// They share four packages: index groups the history by key, history/timeline tracks the faults,
+// finding collects anomalies, and finding/story formats their explanations.
 //
 // # How a history is checked
 //
@@ -34,16 +35,16 @@
 // # How to add a checker
 //
 //  1. Write one file in the subpackage that fits: the kinds of anomalies as constants, and a
-//     function that returns the checker. Use [index.NewChecker] if it needs the index,
-//     and [batch.NewWholeChecker] if it reads the history directly. If it looks at one key at a time,
+//     function that returns the checker. Use [index.NewChecker] if it needs the index, and
+//     [batch.NewWholeChecker] if it reads the history directly. If it looks at one key at a time,
 //     use [index.NewKeyChecker], so that long histories need not fit into memory.
 //  2. Add a row to the table in table.go: the checker's name, the models that it belongs to, that
 //     function, and what a history must contain.
 //  3. Add litmus histories to testdata/litmus: a valid one, and one for each kind of anomaly, each
 //     with a comment that explains its verdict. 'make golden' writes the verdicts; review them.
 //     litmus_test.go fails until these exist and docs/dev/CHECKERS.md has a line for the checker.
-//  4. Export its function in checkers.go and its kinds in kinds.go, and add it to the Checkers of
-//     the workloads that it should check, for example in workloads/cart/workload.go. If the store
-//     guarantees the property only in some modes, add a row to promises.go. Without a row, every
-//     anomaly makes a run invalid.
+//  4. Add it to the Checkers of the workloads that it should check, for example in
+//     workloads/cart/workload.go. If the store guarantees the property only in some modes, add a
+//     row to promises.go, and pass the checker to [Under]. Without a row, every anomaly makes a run
+//     invalid.
 package checker

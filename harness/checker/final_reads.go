@@ -6,7 +6,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/optional"
 )
+
+var _ optional.Wrapper = finalReadsChecker{}
 
 // WithFinalReads makes a checker include the final phase. A store that does not expose its replicas
 // is read through a client of each node at the end. Those are ordinary reads, so they count as the
@@ -89,4 +92,9 @@ func invokeOrCompletionTag(op harness.Op) string {
 		return "begun"
 	}
 	return "ended"
+}
+
+func (s finalReadsChecker) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	s.Checker = change(s.Checker)
+	return s
 }

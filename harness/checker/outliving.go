@@ -11,7 +11,10 @@ import (
 	"cartwheel/harness/optional"
 )
 
-var _ optional.IndexSharer = lostDiskExemptChecker{}
+var (
+	_ optional.IndexSharer = lostDiskExemptChecker{}
+	_ optional.Wrapper     = lostDiskExemptChecker{}
+)
 
 // Outliving wraps a checker of responses so that it skips keys for which all replicas of an
 // acknowledged write were lost with their disks. Reads cannot return such a write, and no store
@@ -71,7 +74,12 @@ func keysGoneWithDisks(ctx context.Context, h *batch.History) (map[string]bool, 
 	return gone, nil
 }
 
-// Alone returns a copy of the checker that builds its own index; see [ShareIndex].
+// Alone returns a copy of the checker that builds its own index; see [index.Share].
 func (o lostDiskExemptChecker) Alone() harness.Checker {
 	return lostDiskExemptChecker{withOwnIndex(o.Checker)}
+}
+
+func (o lostDiskExemptChecker) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	o.Checker = change(o.Checker)
+	return o
 }

@@ -7,7 +7,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/optional"
 )
+
+var _ optional.Wrapper = diskLossChecker{}
 
 // Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
 // write can survive. Use it when responses do not name the nodes that stored a write. With W = 2, a
@@ -53,4 +56,9 @@ func (c clockSkewExemptChecker) CheckBatches(ctx context.Context, h *batch.Histo
 		return batch.Check(ctx, Measured("expiry under clock skew", c.Checker), h)
 	}
 	return batch.Check(ctx, c.Checker, h)
+}
+
+func (c diskLossChecker) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	c.Checker = change(c.Checker)
+	return c
 }

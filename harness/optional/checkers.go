@@ -17,3 +17,10 @@ type MinimalExplainer interface {
 type WorkloadChecker interface {
 	Workload() string
 }
+
+// A Wrapper is a checker that runs another one. A checker that may wrap one of package register
+// must implement it, or the limits of "cartwheel check" do not reach that checker's search.
+type Wrapper interface {
+	// Rewrap returns a copy of the wrapper around change(inner).
+	Rewrap(change func(inner harness.Checker) harness.Checker) harness.Checker
+}

@@ -1,5 +1,5 @@
 // Package optional names the optional methods of clusters, targets, clients, nemeses and checkers
-// that are not part of the public API.
+// that only cartwheel's own code implements.
 //
 // A caller finds such a method by a type assertion, and does without it if the assertion fails. A
 // renamed method would thus switch its feature off in silence. So each implementation declares

@@ -7,24 +7,37 @@ import (
 	"cartwheel/harness"
 )
 
-// A ClientStarter is a target whose clients take time to start, which must not count as latency.
-type ClientStarter interface {
-	ClientStartLimit() time.Duration
+// Traits are the fixed properties of a target for which a run must allow.
+type Traits struct {
+	// ClientStartLimit is how long a client may take to start, which must not count as latency. If
+	// it is 0, opening a client is a part of its first operation.
+	ClientStartLimit time.Duration
+	// ConcurrentReads is how many final reads may run ahead at the same time; 0: none.
+	ConcurrentReads int
+	Zones           harness.Zones // of the nodes, if they are known
+	// WritesWhenQuiescent is set if replicas may change while the target reports quiescence.
+	WritesWhenQuiescent bool
+	// HasIdleLinks is set if two nodes may never exchange a message. Otherwise a fault on their link
+	// is verified only if it has affected packets.
+	HasIdleLinks bool
+}
+
+// A TraitReporter is a target whose traits are not all zero.
+type TraitReporter interface {
+	Traits() Traits
+}
+
+// TraitsOf returns the traits of a target.
+func TraitsOf(t harness.Target) Traits {
+	if reporter, ok := t.(TraitReporter); ok {
+		return reporter.Traits()
+	}
+	return Traits{}
 }
 
 // A RoleLister is a [harness.RoleFinder] that knows only some roles.
 type RoleLister interface {
 	Roles() []string
-}
-
-// A ZoneLister is a target that knows the zones of its nodes.
-type ZoneLister interface {
-	Zones() harness.Zones
-}
-
-// A ConcurrentReader is a target that takes several final reads at a time.
-type ConcurrentReader interface {
-	ConcurrentReads() int
 }
 
 // A ConnectionRenewer is a target that can send its next final reads over new connections.
@@ -35,11 +48,6 @@ type ConnectionRenewer interface {
 // A Repairer is a target whose store has a command with which its operator repairs a node.
 type Repairer interface {
 	Repair(context.Context, harness.Cluster, harness.NodeID) error
-}
-
-// A BackgroundWriter is a target whose replicas may change while it reports quiescence.
-type BackgroundWriter interface {
-	NeverRests() bool
 }
 
 // A ProcessClient is a client that runs as a process, which may have ended.

@@ -17,10 +17,7 @@ import (
 // clientStartTimeout returns how long a client may take to start. If it is 0, opening a client is a
 // part of its first operation.
 func (r *runState) clientStartTimeout() time.Duration {
-	if t, ok := r.opts.Target.(optional.ClientStarter); ok {
-		return t.ClientStartLimit()
-	}
-	return 0
+	return optional.TraitsOf(r.opts.Target).ClientStartLimit
 }
 
 // needsClientStart reports whether a program must be started for the next operation.

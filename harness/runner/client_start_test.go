@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 )
 
 // slowClientStore is the test store with clients that take 11 s to start, and end after an
@@ -17,7 +18,9 @@ type endedClient struct{ harness.Client }
 
 func (endedClient) Ended() bool { return true }
 
-func (slowClientStore) ClientStartLimit() time.Duration { return time.Minute }
+func (slowClientStore) Traits() optional.Traits {
+	return optional.Traits{ClientStartLimit: time.Minute}
+}
 
 func (s slowClientStore) Open(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {
 	select {

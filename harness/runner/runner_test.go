@@ -857,7 +857,7 @@ func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 			fx.store.mu.Lock()
 			fx.store.bugs.forgets = false
 			fx.store.mu.Unlock()
-			_, _ = fx.store.Quiet(t.Context(), fx.cluster)
+			_, _ = fx.store.Quiet(t.Context(), fx.cluster, nil)
 		})
 
 		res, h, err := fx.run(t)

@@ -131,7 +131,7 @@ func (s *store) ReadReplica(
 }
 
 // Quiet does one round of anti-entropy.
-func (s *store) Quiet(_ context.Context, c harness.Cluster) (string, error) {
+func (s *store) Quiet(_ context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	if s.bugs.stuckLook {
 		<-s.stuck
 	}

@@ -43,7 +43,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 				"transfers b": {"not found", 127},
 			},
 		} {
-			got, err := s.Target(Run{Shell: shell}).(harness.Quiescer).Quiet(t.Context(), c)
+			got, err := s.Target(Run{Shell: shell}).(harness.Quiescer).Quiet(t.Context(), c, nil)
 			if err != nil {
 				got = err.Error()
 			}

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/plaintext"
 )
 
@@ -36,10 +37,12 @@ type userChecker struct {
 	guarantee string
 }
 
-// Brief keeps the runner from searching for a minimal counterexample, which would pass partial
-// histories to a checker that was written for complete ones. The operations that the checker cites
-// serve as the evidence.
-func (c userChecker) Brief(harness.Plan) harness.Checker { return c }
+var _ optional.MinimalExplainer = userChecker{}
+
+// ExplainsMinimally keeps the runner from searching for a minimal counterexample, which would pass
+// partial histories to a checker that was written for complete ones. The operations that the
+// checker cites serve as the evidence.
+func (userChecker) ExplainsMinimally() {}
 
 func (c userChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if why := whyNoFinalReads(h); why != "" {

@@ -72,7 +72,7 @@ const rewritesNote = "Note: last-write-wins does not explain a lost add, unless 
 // withAnomalyNote ends the story of each anomaly of a checker with a sentence, unless that is
 // empty.
 func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) harness.Checker {
-	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.Wrap(c, func(ctx context.Context, c harness.Checker, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, c, h)
 		for i, a := range f.Anomalies {
 			if text := sentence(a); text != "" {

@@ -134,14 +134,15 @@ func hardSearch(n int) (h []harness.Op) {
 func TestOnlyLongSearchesRunInChild(t *testing.T) {
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
-		ctx := register.WithSearcher(t.Context(), func(_ context.Context, s register.Search) register.Answer {
+		searcher := func(_ context.Context, s register.Search) register.Answer {
 			asked++
 			if len(s.Steps) != tt.writes+2 || s.Memory != 1<<30 {
 				t.Errorf("asked for %d steps in %d bytes, want %d steps in 1 GiB", len(s.Steps), s.Memory, tt.writes+2)
 			}
 			return register.Answer{Doubt: "too hard"}
-		})
-		f := register.Linearizable(register.Budget{}).Check(ctx, hardSearch(tt.writes))
+		}
+		checkers := []harness.Checker{register.Linearizable(register.Budget{})}
+		f := register.Limits{Searcher: searcher}.Apply(checkers)[0].Check(t.Context(), hardSearch(tt.writes))
 		if asked != tt.asked || f.Verdict != harness.Invalid {
 			t.Errorf("%d writes: %d searches elsewhere, %s; want %d and invalid by zones",
 				tt.writes, asked, f.Summary, tt.asked)

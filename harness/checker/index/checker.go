@@ -21,6 +21,7 @@ type Checker struct {
 	buildIndex func(context.Context, []harness.Op) (*Index, error)
 	checkIndex func(context.Context, *Index) harness.Finding
 
+	searchMemory int64
 	takesBatches bool // see [NewKeyChecker]
 	acrossKeys   []string
 }
@@ -41,6 +42,7 @@ func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("the history was not checked: %v", err)
 	}
 	view := x.withTerms(c.terms)
+	view.SearchMemory = c.searchMemory
 	f := c.checkIndex(ctx, &view)
 	if ctx.Err() != nil && f.Verdict != harness.Invalid {
 		return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
@@ -63,7 +65,7 @@ func (c *Checker) checkEachBatch(ctx context.Context, h *batch.History) harness.
 		return finding.Unknown("the history was not checked: %v", err)
 	}
 
-	x.Terms = c.terms
+	x.Terms, x.SearchMemory = c.terms, c.searchMemory
 	x.batches = func(yield func(*Index) bool) {
 		for lines := range h.Batches() {
 			var part *Index
@@ -85,6 +87,13 @@ func (c *Checker) Under(t finding.Terms) harness.Checker {
 	held := *c
 	held.terms = t
 	return &held
+}
+
+// WithSearchMemory returns a copy of the checker whose index has this [Index.SearchMemory].
+func (c *Checker) WithSearchMemory(bytes int64) harness.Checker {
+	limited := *c
+	limited.searchMemory = bytes
+	return &limited
 }
 
 // NewChecker turns a function that checks an index into a checker.

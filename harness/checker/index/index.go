@@ -38,6 +38,8 @@ type Index struct {
 	Unrest    string         // why the cluster did not become quiescent; empty if it did
 	Latencies *pbs.Latencies // response times of the replicas
 	Terms     finding.Terms  // the guarantees that the current checker enforces
+	// SearchMemory limits a search of the current checker on one key, in bytes; 0: its default.
+	SearchMemory int64
 	// Built on first use, for checkers that allow for garbage-collected tombstones.
 	collected *tombstoneGCKeyCache
 	// batches yields the index of each batch, if the history is not in memory.

@@ -2,7 +2,6 @@ package nodestate
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -237,17 +236,12 @@ func (all States) DescribeDamagedAndDown(hasCrashed func(harness.NodeID) bool) s
 	return strings.Join(clauses, " and ") + " on " + damage.String()
 }
 
-type statesKey struct{}
-
-// NewContext returns a context that carries the states. A target reads them with [FromContext], to
-// learn which nodes may be down during a call that concerns all nodes.
-func NewContext(ctx context.Context, all States) context.Context {
-	return context.WithValue(ctx, statesKey{}, all)
-}
-
-// FromContext returns the states that [NewContext] has stored in a context. If the context has
-// none, the result is nil, which means that all nodes must serve.
-func FromContext(ctx context.Context) States {
-	all, _ := ctx.Value(statesKey{}).(States)
-	return all
+// MayBeDown lists the nodes for which [States.MayBeDownFromDamage] is true, in no particular order.
+func (all States) MayBeDown() (nodes []harness.NodeID) {
+	for n := range all {
+		if all.MayBeDownFromDamage(n) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }

@@ -11,7 +11,10 @@ import (
 	"cartwheel/harness/optional"
 )
 
-var _ optional.IndexSharer = Check{}
+var (
+	_ optional.IndexSharer = Check{}
+	_ optional.Wrapper     = Check{}
+)
 
 // A Property is one guarantee of a consistency model. Its text appears in verdicts.
 type Property string
@@ -135,4 +138,10 @@ func (c Check) Alone() harness.Checker {
 		return shared.Alone()
 	}
 	return c.Checker
+}
+
+// Rewrap implements [optional.Wrapper].
+func (c Check) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	c.Checker = change(c.Checker)
+	return c
 }

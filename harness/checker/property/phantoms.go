@@ -28,7 +28,7 @@ func WithPhantomCheck(c harness.Checker) harness.Checker {
 	p := newPhantomCheck(Register, false)
 	p.onlyUnwritten = true
 	phantoms := newPerKeyChecker("", Register, p.check)
-	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.Wrap(c, func(ctx context.Context, c harness.Checker, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, c, h)
 		if f.Verdict != harness.Invalid {
 			return f

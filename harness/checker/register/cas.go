@@ -44,7 +44,6 @@ func (c casChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func (c casChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	c.budget = c.budget.withContextMemoryLimit(ctx)
 	f := c.checkRegisters(ctx, h)
 	f.Checker = c.Name()
 	return f
@@ -176,7 +175,7 @@ func (c casChecker) searchRound(ctx context.Context, keys []*casKeyHistory, end 
 		}
 
 		k := keys[i]
-		k.check(ctx, searchLimit{until: time.Now().Add(share), memory: c.budget.Memory})
+		k.check(ctx, searchLimit{until: time.Now().Add(share), memory: c.budget.Memory, searcher: c.budget.Searcher})
 		if k.doubt == "" && !k.legal {
 			failed.Store(true)
 			if !isFirstRound {
@@ -252,14 +251,16 @@ func (k *casKeyHistory) search(ctx context.Context, q *linearizationSearch, l se
 		fromPorcupine = Search{
 			Steps: toSearchSteps(k.ops), Time: max(time.Until(l.until), time.Millisecond),
 			Memory: l.memory / 2,
-		}.runLocallyOrInChild(ctx)
+		}.runLocallyOrInChild(ctx, l.searcher)
 		if fromPorcupine.Doubt == "" {
 			stop()
 		}
 	})
 
 	for s.paused {
-		around, all := k.newShrinker(ctx, int(s.stuckOp), searchLimit{l.until, l.memory / 4, l.pauseAfterStates / 8})
+		around, all := k.newShrinker(ctx, int(s.stuckOp), searchLimit{
+			until: l.until, memory: l.memory / 4, pauseAfterStates: l.pauseAfterStates / 8,
+		})
 		if part, ok := around.findFailingSuffix(all); ok {
 			k.failingSubset = part
 			s = searchResult{stuckOp: s.stuckOp}

@@ -17,13 +17,15 @@ import (
 // checkEmptyReads reports whether a register stays linearizable, and whether it stays 2-atomic, if
 // the reads that found no value are included. Such a read may have seen any delete, so this needs a
 // search.
-func checkEmptyReads(ctx context.Context, k *index.Key, v *versionedRegister) (isAtomic bool, twoAtomic Answer) {
+func checkEmptyReads(
+	ctx context.Context, k *index.Key, v *versionedRegister, memory int64,
+) (isAtomic bool, twoAtomic Answer) {
 	if len(v.emptyReads) == 0 {
 		return true, Answer{Legal: true}
 	}
 
 	// The specialised search is much faster than Porcupine, and settles most keys.
-	s := newSearchWithEmptyReads(ctx, k, v, v.emptyReads)
+	s := newSearchWithEmptyReads(ctx, k, v, v.emptyReads, memory)
 	limit := searchLimit{until: time.Now().Add(s.Time / 2), memory: s.Memory}
 	if q := newLinearizationSearch(s.Steps); q.findObviousViolation() == nil && q.search(ctx, false, limit).legal {
 		return true, Answer{Legal: true}
@@ -42,8 +44,10 @@ func stepTwoAtomic(o SearchStep, newest [2]string) (bool, [2]string) {
 
 // newSearchWithEmptyReads returns a search over the writes and reads of a register, and some of its
 // empty reads. It may take half of the remaining time.
-func newSearchWithEmptyReads(ctx context.Context, k *index.Key, v *versionedRegister, empty []versionRead) Search {
-	budget := Budget{}.withDefaults().withContextMemoryLimit(ctx)
+func newSearchWithEmptyReads(
+	ctx context.Context, k *index.Key, v *versionedRegister, empty []versionRead, memory int64,
+) Search {
+	budget := Budget{Memory: memory}.withDefaults()
 	s := Search{Time: budget.Time, Memory: budget.Memory}
 	if deadline, ok := ctx.Deadline(); ok {
 		s.Time = max(time.Until(deadline)/2, time.Millisecond)
@@ -76,9 +80,9 @@ func newSearchWithEmptyReads(ctx context.Context, k *index.Key, v *versionedRegi
 }
 
 // explainStaleEmptyRead names the first empty read with which a register is not 2-atomic.
-func explainStaleEmptyRead(ctx context.Context, k *index.Key, v *versionedRegister) harness.Anomaly {
+func explainStaleEmptyRead(ctx context.Context, k *index.Key, v *versionedRegister, memory int64) harness.Anomaly {
 	first := sort.Search(len(v.emptyReads)-1, func(i int) bool {
-		a := runPorcupine(ctx, newSearchWithEmptyReads(ctx, k, v, v.emptyReads[:i+1]), stepTwoAtomic)
+		a := runPorcupine(ctx, newSearchWithEmptyReads(ctx, k, v, v.emptyReads[:i+1], memory), stepTwoAtomic)
 		return !a.Legal && a.Doubt == ""
 	})
 

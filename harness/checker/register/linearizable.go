@@ -20,6 +20,10 @@ type Budget struct {
 	Time   time.Duration // per key; default 10s
 	Memory int64         // estimated bytes per key; default 1 GiB
 	Ops    int           // most operations on a key that Porcupine searches or draws; default 2000
+	// Searcher runs the searches that need more than a little memory. Without it, all searches
+	// run in this process, which can only estimate their memory use. For a separate process, the
+	// operating system can enforce the limit.
+	Searcher Searcher
 }
 
 func (b Budget) withDefaults() Budget {
@@ -31,22 +35,6 @@ func (b Budget) withDefaults() Budget {
 	}
 	if b.Ops == 0 {
 		b.Ops = 2000
-	}
-	return b
-}
-
-type memoryLimitKey struct{}
-
-// WithMemory sets the memory of a key's search, in bytes, for all checks with this context.
-func WithMemory(ctx context.Context, bytes int64) context.Context {
-	return context.WithValue(ctx, memoryLimitKey{}, bytes)
-}
-
-// withContextMemoryLimit returns the budget with the memory limit from [WithMemory], if ctx has
-// one.
-func (b Budget) withContextMemoryLimit(ctx context.Context) Budget {
-	if bytes, ok := ctx.Value(memoryLimitKey{}).(int64); ok {
-		b.Memory = bytes
 	}
 	return b
 }
@@ -71,7 +59,6 @@ func (l linearizabilityChecker) Check(ctx context.Context, h []harness.Op) harne
 }
 
 func (l linearizabilityChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	l.budget = l.budget.withContextMemoryLimit(ctx)
 	f := l.check(ctx, h)
 	f.Checker = l.Name()
 	return f

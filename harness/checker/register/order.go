@@ -258,8 +258,9 @@ func (q *linearizationSearch) isOptionalOpUsed(s searchState, bit int) bool {
 // A searchLimit bounds a search.
 type searchLimit struct {
 	until            time.Time
-	memory           int64 // bytes
-	pauseAfterStates int   // pause after this many states; 0 for never
+	memory           int64    // bytes
+	pauseAfterStates int      // pause after this many states; 0 for never
+	searcher         Searcher // see [Budget]
 }
 
 // A searchResult is the result of a search. If there is no linearization, then the operations

@@ -67,15 +67,6 @@ type Answer struct {
 // budget, and be safe for concurrent use.
 type Searcher func(context.Context, Search) Answer
 
-type searcherKey struct{}
-
-// WithSearcher delegates to s the searches that need more than a little memory. Without it, all
-// searches run in this process, which can only estimate their memory use. For a separate process,
-// the operating system can enforce the limit.
-func WithSearcher(ctx context.Context, s Searcher) context.Context {
-	return context.WithValue(ctx, searcherKey{}, s)
-}
-
 // Answer runs the search in this process, until it exceeds its budget or ctx is done.
 func (s Search) Answer(ctx context.Context) Answer { return runPorcupine(ctx, s, SearchStep.step) }
 
@@ -117,10 +108,9 @@ func runPorcupine[State comparable](ctx context.Context, s Search, step func(Sea
 const localSearchBytesMax = 32 << 20
 
 // runLocallyOrInChild runs the search in this process. If that exceeds localSearchBytesMax, it
-// restarts the search with the context's Searcher.
-func (s Search) runLocallyOrInChild(ctx context.Context) Answer {
-	elsewhere, ok := ctx.Value(searcherKey{}).(Searcher)
-	if !ok || s.Memory <= localSearchBytesMax {
+// restarts the search elsewhere, unless that is nil.
+func (s Search) runLocallyOrInChild(ctx context.Context, elsewhere Searcher) Answer {
+	if elsewhere == nil || s.Memory <= localSearchBytesMax {
 		return s.Answer(ctx)
 	}
 	little := s
@@ -150,6 +140,6 @@ func (l linearizabilityChecker) search(ctx context.Context, steps []SearchStep) 
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, time.Until(deadline)), time.Millisecond)
 	}
-	a := Search{Steps: steps, Time: limit, Memory: l.budget.Memory}.runLocallyOrInChild(ctx)
+	a := Search{Steps: steps, Time: limit, Memory: l.budget.Memory}.runLocallyOrInChild(ctx, l.budget.Searcher)
 	return a.Legal, a.Doubt
 }

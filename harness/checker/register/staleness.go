@@ -71,7 +71,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 			continue
 		}
 
-		switch isAtomic, twoAtomic := checkEmptyReads(ctx, k, v); {
+		switch isAtomic, twoAtomic := checkEmptyReads(ctx, k, v, x.SearchMemory); {
 		case isAtomic && delta == 0:
 			t.atomic++
 		case twoAtomic.Doubt != "":
@@ -80,7 +80,9 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 			t.two++
 		default:
 			t.more++
-			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainStaleEmptyRead(ctx, k, v) })
+			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly {
+				return explainStaleEmptyRead(ctx, k, v, x.SearchMemory)
+			})
 		}
 	}
 

@@ -68,5 +68,5 @@ func (k *casKeyHistory) searchWithAppends(ctx context.Context, l searchLimit, un
 	}
 	return Search{
 		Steps: steps, Time: max(time.Until(l.until), time.Millisecond), Memory: l.memory,
-	}.runLocallyOrInChild(ctx)
+	}.runLocallyOrInChild(ctx, l.searcher)
 }

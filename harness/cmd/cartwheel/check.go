@@ -63,8 +63,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
 
-			ctx := register.WithMemory(withSearchInSubprocess(c.Context()), memory<<20)
-			ctx = batch.WithProgressFunc(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
+			m.Search = searchLimits(memory << 20)
+			ctx := batch.WithProgressFunc(c.Context(), func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
 			}
@@ -79,7 +79,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return a.checkFilesAgainstModel(ctx, m, args)
 			}
 
-			res, h, err := checkStoredRun(ctx, args[0], workload, promise, budget)
+			res, h, err := checkStoredRun(ctx, args[0], workload, promise, budget, m.Search)
 			defer h.Close()
 
 			if errors.Is(err, fs.ErrNotExist) {
@@ -137,11 +137,22 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 // given.
 func checkStoredRun(
 	ctx context.Context, path, workload string, quorum harness.ConsistencyModel, budget time.Duration,
+	search register.Limits,
 ) (harness.Result, *batch.History, error) {
-	if quorum == "" {
-		return runner.CheckDir(ctx, path, launch.StoredWorkload(ctx, path, workload), budget)
+	find := launch.StoredWorkload(ctx, path, workload)
+	if quorum != "" {
+		find = quorumWorkloadFunc(workload, quorum)
 	}
 	return runner.CheckDir(ctx, path, func(p harness.Plan) (harness.Workload, error) {
+		w, err := find(p)
+		w.Checkers = search.Apply(w.Checkers)
+		return w, err
+	}, budget)
+}
+
+// quorumWorkloadFunc returns a function that finds a stored run's workload under a quorum model.
+func quorumWorkloadFunc(workload string, quorum harness.ConsistencyModel) func(harness.Plan) (harness.Workload, error) {
+	return func(p harness.Plan) (harness.Workload, error) {
 		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
 		if siblings && quorum == harness.Quorum {
 			quorum = harness.QuorumSiblings
@@ -152,7 +163,7 @@ func checkStoredRun(
 		}
 		p.Terms.Promise = quorum
 		return thirdparty.Store{}.WorkloadForStoredRun(cmp.Or(workload, p.Workload), p)
-	}, budget)
+	}
 }
 
 // sameFolder reports whether two paths name the same folder. A folder that does not exist is

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -27,11 +26,12 @@ func (a *app) linearizeChildCommand() *cobra.Command {
 	}
 }
 
-// withSearchInSubprocess makes checkers run long searches in child processes of this program.
-func withSearchInSubprocess(ctx context.Context) context.Context {
-	program, err := os.Executable()
-	if err != nil {
-		return ctx
+// searchLimits limits the memory of a search, in bytes, and runs long searches in child processes
+// of this program.
+func searchLimits(memory int64) register.Limits {
+	limits := register.Limits{Memory: memory}
+	if program, err := os.Executable(); err == nil {
+		limits.Searcher = child.Process{Command: []string{program, linearizeCommandName}}.Search
 	}
-	return register.WithSearcher(ctx, child.Process{Command: []string{program, linearizeCommandName}}.Search)
+	return limits
 }

@@ -68,6 +68,25 @@ func Renamed(name string, c harness.Checker) Checker {
 	return NewChecker(name, func(ctx context.Context, h *History) harness.Finding { return Check(ctx, c, h) })
 }
 
+// Wrap returns a checker with the name of inner, whose function runs inner and may change its
+// finding. The result is an [optional.Wrapper].
+func Wrap(inner harness.Checker, check func(context.Context, harness.Checker, *History) harness.Finding) Checker {
+	run := func(ctx context.Context, h *History) harness.Finding { return check(ctx, inner, h) }
+	return wrapper{funcChecker{inner.Name(), run}, inner, check}
+}
+
+var _ optional.Wrapper = wrapper{}
+
+type wrapper struct {
+	funcChecker
+	inner  harness.Checker
+	around func(context.Context, harness.Checker, *History) harness.Finding
+}
+
+func (w wrapper) Rewrap(change func(harness.Checker) harness.Checker) harness.Checker {
+	return Wrap(change(w.inner), w.around)
+}
+
 type funcChecker struct {
 	name  string
 	check func(context.Context, *History) harness.Finding

@@ -172,7 +172,7 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 // If the store collects tombstones, every node must then search for them a few more times. The
 // audit reports tombstones that are left after that. Fenced data that waits for an operator is
 // discarded.
-func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
+func (t *Target) Quiet(ctx context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	var looks string
 	for range 2 {
 		all, reason, err := fetchAllStatuses(ctx, c)

@@ -21,7 +21,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-var _ optional.BackgroundWriter = (*Target)(nil)
+var _ optional.TraitReporter = (*Target)(nil)
 
 // Replicas is the default number of owners of each key (N). A cluster needs at least as many nodes.
 const Replicas = ring.DefaultReplicas
@@ -108,12 +108,11 @@ func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitorFlaws = flaws
 // Name returns "cartwheel".
 func (t *Target) Name() string { return "cartwheel" }
 
-// Gossips returns true: nodes probe each other and exchange the list of members.
-func (t *Target) Gossips() bool { return true }
-
-// NeverRests reports whether replicas change even in a quiescent cluster: the collection of
-// tombstones goes on for ever.
-func (t *Target) NeverRests() bool { return t.tombstoneGCInterval > 0 }
+// Traits reports whether replicas change even in a quiescent cluster: the collection of tombstones
+// goes on for ever. No link is idle, because nodes probe each other.
+func (t *Target) Traits() optional.Traits {
+	return optional.Traits{WritesWhenQuiescent: t.tombstoneGCInterval > 0}
+}
 
 // Open returns a client of one node. It does not wait for a connection.
 func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {

@@ -48,8 +48,8 @@ func (r *phase) readThroughNode(
 // reading ahead, and readReplica repeats the failed read when it gets to that key.
 func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 	f.prefetched = nil
-	target, able := f.reader.(optional.ConcurrentReader)
-	if !able || f.opts.Workload.FinalRead != nil {
+	readers := optional.TraitsOf(f.opts.Target).ConcurrentReads
+	if readers == 0 || f.opts.Workload.FinalRead != nil {
 		return
 	}
 
@@ -84,7 +84,7 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 		return err == nil
 	}
 
-	for range target.ConcurrentReads() {
+	for range readers {
 		reading.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
 				if !read(keys[i]) {

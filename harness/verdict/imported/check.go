@@ -10,18 +10,20 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/register"
 	"cartwheel/harness/verdict"
 )
 
 // Options say how to read and check histories. Errors name the options by the flags of "cartwheel
 // check".
 type Options struct {
-	Model       string        // the name of one of [Models], or an alias
-	Independent bool          // EDN values are [key value] pairs
-	Initial     string        // the value of every register before the history; empty: none
-	Order       string        // [OrderAuto] (the default), [OrderLines] or [OrderTime]
-	Budget      time.Duration // the time limit of each checker
-	KeepHistory bool          // the caller needs all operations
+	Model       string          // the name of one of [Models], or an alias
+	Independent bool            // EDN values are [key value] pairs
+	Initial     string          // the value of every register before the history; empty: none
+	Order       string          // [OrderAuto] (the default), [OrderLines] or [OrderTime]
+	Budget      time.Duration   // the time limit of each checker
+	Search      register.Limits // of the search on each register
+	KeepHistory bool            // the caller needs all operations
 
 	Isolation  string // an isolation model or a quorum model; empty: the default of Model
 	Total      *int64 // the sum of a bank's balances; nil: the sum in the first read
@@ -84,7 +86,7 @@ func (c *Checker) checkSource(ctx context.Context, src source) (res harness.Resu
 	defer h.Close()
 
 	m := h.model
-	res = verdict.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h.History, c.Budget)
+	res = verdict.CheckModel(ctx, m.Name, c.Search.Apply(m.Checkers()), m.Unique, h.History, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
 		h.coverage.qualifyValidResult(&res)
 	}
