@@ -25,6 +25,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 {"index":5,"time":9,"process":0,"kind":"ok","f":"read","siblings":[{"value":"a"}]}
 `
 
+	const printed = "0\t:invoke\t:write\t1\n0\t:ok\t:write\t1\n"
 	jepsenJSON := `[{"process":0,"type":"invoke","f":"write","value":1},{"process":0,"type":"ok","f":"write","value":1},
 {"process":"nemesis","type":"info","f":"start","value":null},
 {"process":1,"type":"invoke","f":"read","value":null},{"process":1,"type":"ok","f":"read","value":2}]`
@@ -250,7 +251,12 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 			name: "a set that nobody reads", verdict: unknown, model: "set", want: "it needs reads",
 			text: formatEDN("0 invoke add 1", "0 ok add 1"),
 		},
-		{name: "a zip archive", text: "PK\x03\x04....", verdict: refused, want: "zip archive"},
+		{name: "a zip archive", text: "PK\x03\x04\x14\x00\n" + printed, verdict: refused, want: "not text"},
+		{name: "zstd", text: "\x28\xb5\x2f\xfd\n" + printed, verdict: refused, want: "not text"},
+		{
+			name: "carriage returns alone", verdict: refused, want: "carriage returns",
+			text: strings.ReplaceAll(one+"; a comment\n"+read1, "\n", "\r"),
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.model == "" {
@@ -287,7 +293,6 @@ func saveInEncodings(t *testing.T, text string) (names []string) {
 	if !strings.HasPrefix(text, "PK") {
 		files["windows"] = "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n")
 		files["utf-16"] = string(wide)
-		files["mac"] = strings.ReplaceAll(text, "\n", "\r")
 		files["latest/history.edn"] = text
 	}
 

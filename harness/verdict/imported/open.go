@@ -15,9 +15,6 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
-
-	"cartwheel/harness/history"
-	"cartwheel/harness/history/edn"
 )
 
 // historyFileNames are the files that may hold the history in a folder of cartwheel or Jepsen, in
@@ -64,7 +61,12 @@ func (f *historyFile) text() (io.Reader, error) {
 	if f.pipe != nil {
 		in = io.MultiReader(in, io.TeeReader(f.pipe, f.content))
 	}
-	return decodeToUTF8(in)
+
+	unpacked, err := unpack(in)
+	if err != nil {
+		return nil, err
+	}
+	return transform.NewReader(unpacked, unicode.BOMOverride(transform.Nop)), nil
 }
 
 // close ignores errors, because nothing that was written is needed afterwards.
@@ -99,61 +101,21 @@ func findHistoryFile(name string) (string, error) {
 	return "", errors.New("it is a folder without a history.jsonl, history.edn or history.txt")
 }
 
-// unsupportedFormats lists the magic numbers of formats that the user must convert first.
-var unsupportedFormats = []struct{ begins, message string }{
-	{"PK\x03\x04", "it is a zip archive: unpack it first"},
-	{"\xfd7zXZ", "it is packed with xz: pipe it through 'xz -dc' and name - as the file"},
-	{"\x28\xb5\x2f\xfd", "it is packed with zstd: pipe it through 'zstd -dc' and name - as the file"},
-	{"JEPSEN", "it is Jepsen's binary format: check history.edn or history.txt beside it"},
-}
-
-// decodeToUTF8 returns the text of a file in UTF-8, unpacked and without a byte order mark.
-func decodeToUTF8(in io.Reader) (*bufio.Reader, error) {
-	buffered := bufio.NewReaderSize(in, edn.HeadBytes)
-	head, err := buffered.Peek(8)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-
+// unpack returns the content of a file that may be packed with gzip or bzip2, even several times.
+func unpack(in io.Reader) (io.Reader, error) {
+	buffered := bufio.NewReader(in)
+	head, err := buffered.Peek(3)
 	switch {
-	case bytes.HasPrefix(head, []byte(history.ByteOrderMark)):
-		_, err := buffered.Discard(len(history.ByteOrderMark))
-		return buffered, err
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
 	case bytes.HasPrefix(head, []byte("\x1f\x8b")):
 		unpacked, err := gzip.NewReader(buffered)
 		if err != nil {
 			return nil, fmt.Errorf("unpack gzip: %w", err)
 		}
-		return decodeToUTF8(unpacked)
+		return unpack(unpacked)
 	case bytes.HasPrefix(head, []byte("BZh")):
-		return decodeToUTF8(bzip2.NewReader(buffered))
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
-		utf16 := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()
-		return bufio.NewReaderSize(transform.NewReader(buffered, utf16), edn.HeadBytes), nil
-	}
-
-	if head, _ := buffered.Peek(edn.HeadBytes); bytes.IndexByte(head, '\r') >= 0 && bytes.IndexByte(head, '\n') < 0 {
-		return bufio.NewReaderSize(newlineConverter{buffered}, edn.HeadBytes), nil
-	}
-
-	for _, u := range unsupportedFormats {
-		if bytes.HasPrefix(head, []byte(u.begins)) {
-			return nil, errors.New(u.message)
-		}
+		return unpack(bzip2.NewReader(buffered))
 	}
 	return buffered, nil
-}
-
-// newlineConverter is a reader that converts the line ends of old Macs, carriage returns, to
-// newlines.
-type newlineConverter struct{ in io.Reader }
-
-func (n newlineConverter) Read(p []byte) (int, error) {
-	read, err := n.in.Read(p)
-	for i, b := range p[:read] {
-		if b == '\r' {
-			p[i] = '\n'
-		}
-	}
-	return read, err
 }

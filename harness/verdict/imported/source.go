@@ -2,6 +2,7 @@ package imported
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,6 +33,10 @@ type source struct {
 // beginsLikeJSON matches objects and arrays of them, and an empty file.
 var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 
+// beginsLikeBinary matches a NUL or invalid UTF-8 among the first characters. An archive may hold
+// some lines of a log unchanged, and these must not get a verdict.
+var beginsLikeBinary = regexp.MustCompile(`^.{0,7}[\x00\x{FFFD}]`)
+
 // newSource recognises the format of a file by its content, not by its name.
 func (c *Checker) newSource(ctx context.Context, file *historyFile) (source, error) {
 	text, err := file.text()
@@ -43,6 +48,11 @@ func (c *Checker) newSource(ctx context.Context, file *historyFile) (source, err
 	switch head, err := in.Peek(edn.HeadBytes); {
 	case err != nil && !errors.Is(err, io.EOF):
 		return source{}, err
+	case beginsLikeBinary.Match(head):
+		return source{}, errors.New("it is not text: unpack it first, unless it is packed with gzip or bzip2; " +
+			"of a Jepsen test, check history.edn or history.txt")
+	case bytes.ContainsRune(head, '\r') && !bytes.ContainsRune(head, '\n'): // a comment would hide the rest
+		return source{}, errors.New("its lines end with carriage returns alone: convert them to newlines")
 	case !beginsLikeJSON.Match(head), edn.Is(head):
 		return c.newJepsenSource(ctx, file, in, edn.Load)
 	case edn.IsJSON(head):
