@@ -6,62 +6,11 @@ import (
 )
 
 // The names in this file belong to the reference store: only its target, its workloads and its
-// checkers use them. They are in this package because releases have exported them from here.
+// checkers use them. They are in this package because stored histories and plans have them.
 
 // Episode is a function of the reference store: a model-based test sequence of calls to its client
 // library. Action is the theme, and Element the seed of the calls.
 const Episode = "episode"
-
-// Themes of episodes.
-const (
-	OfKeys    = "keys"    // gets, puts, deletes and listings
-	OfTime    = "time"    // like OfKeys, with expiry or last-write-wins by node clocks
-	OfValues  = "values"  // carts, sets, counters and registers
-	OfOptions = "options" // options of requests, buckets and nodes
-)
-
-// Themes lists the themes of episodes.
-func Themes() []string { return []string{OfKeys, OfTime, OfValues, OfOptions} }
-
-// Kinds of invariant violations that the reference store's audits, monitor and model report.
-const (
-	TreeDrift     = "tree-drift"     // a hash tree does not match the records below it
-	DamagedRecord = "damaged-record" // a stored record is corrupt
-	// a tombstone is eligible for garbage collection, but still exists after several scans
-	TombstoneLeft = "tombstone-left"
-	// peers know events of this node that the node itself has forgotten
-	Amnesia       = "amnesia"
-	EndlessRepair = "endless-repair" // the node repairs the same difference repeatedly
-
-	TwiceOwner = "twice-owner" // a partition has fewer distinct owners than replicas
-	// one of several nodes of equal capacity owns more than its share
-	UnevenShares = "uneven-shares"
-	OtherLayout  = "other-layout" // the node's cluster layout differs from its peers'
-	// the node counts another as a member although it knows of its removal
-	ReturnedMember = "returned-member"
-	// the node has forgotten that a member left, and would accept it again
-	ForgottenMember = "forgotten-member"
-
-	HintFlood   = "hint-flood"   // the node exceeded the limit of concurrent hints to one peer
-	WastedCalls = "wasted-calls" // the node kept calling a peer that did not answer
-	Unchecked   = "unchecked"    // the node stopped verifying its hash trees against its records
-	// the node dropped hints that one of their owners had not acknowledged
-	AstrayHints = "astray-hints"
-	// hints still wait for a peer although the peer has been up for long
-	StuckHints = "stuck-hints"
-	// background work did not slow down while clients' requests were late
-	Starved = "starved"
-	// an answer, at any time of the run, that contradicts its request or another answer; the
-	// violation names the node that gave it
-	WrongAnswer = "wrong-answer"
-
-	// The monitor of a simulated cluster detects the next three at any time of the run, and names
-	// the node.
-
-	LostCopy  = "lost-copy" // a node lacks what it has acknowledged, or deleted it too early
-	Neglected = "neglected" // a node skipped a required step without a reason
-	Needless  = "needless"  // a node refused, waited, sent or warned without a cause
-)
 
 // StoreOptions are settings of the store's nodes that a workload needs. Whoever starts the nodes
 // applies them. Zero values mean the store's defaults.

@@ -1,13 +1,13 @@
 package checker
 
 import (
-	"cartwheel/harness"
 	"cartwheel/harness/checker/availability"
 	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/finding/invariantkind"
 )
 
 // A guarantee is one row of the table of guarantees: a property, and the modes that guarantee it.
@@ -116,14 +116,14 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a node's derived data matches its records, and no record is damaged or forgotten", checker: "audits",
 		kinds: []string{
-			harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
-			harness.TombstoneLeft,
+			invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.Amnesia,
+			invariantkind.TombstoneLeft,
 		}, modes: allModes,
 		note: "as far as the store can audit itself",
 	},
 	{
 		property: "a difference between two copies stays repaired", checker: "audits",
-		kinds: []string{harness.EndlessRepair}, modes: allModes,
+		kinds: []string{invariantkind.EndlessRepair}, modes: allModes,
 		note: "by the node's own counters since its last start; a tombstone that not all owners " +
 			"could drop is copied back, so three repairs are allowed, and one more for each lost disk",
 	},
@@ -131,8 +131,8 @@ var guaranteeTable = []guarantee{
 		property: "every partition has N distinct owners, nodes of equal capacity own equal " +
 			"shares, and all nodes agree on the layout and on who has left", checker: "audits",
 		kinds: []string{
-			harness.TwiceOwner, harness.UnevenShares, harness.OtherLayout,
-			harness.ForgottenMember, harness.ReturnedMember,
+			invariantkind.TwiceOwner, invariantkind.UnevenShares, invariantkind.OtherLayout,
+			invariantkind.ForgottenMember, invariantkind.ReturnedMember,
 		}, modes: allModes,
 		note: "after the last membership change",
 	},
@@ -141,8 +141,8 @@ var guaranteeTable = []guarantee{
 			"faults are healed, stops calling unresponsive peers, and throttles background work " +
 			"that delays requests", checker: "audits",
 		kinds: []string{
-			harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
-			harness.AstrayHints, harness.Unchecked,
+			invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.Starved, invariantkind.StuckHints,
+			invariantkind.AstrayHints, invariantkind.Unchecked,
 		}, modes: allModes,
 		note: "by the node's own counters since its last start; calls and pending hints are " +
 			"counted only in simulation, where a busy machine cannot delay a node",
@@ -150,12 +150,12 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a response meets its request's options, invalid requests are rejected, and " +
 			"the status reported to operators is consistent", checker: "audits",
-		kinds: []string{harness.WrongAnswer}, modes: allModes,
+		kinds: []string{invariantkind.WrongAnswer}, modes: allModes,
 	},
 	{
 		property: "each node keeps its data, follows the protocol, and does no unnecessary work",
 		checker:  "audits", modes: allModes,
-		kinds: []string{harness.LostCopy, harness.Neglected, harness.Needless},
+		kinds: []string{invariantkind.LostCopy, invariantkind.Neglected, invariantkind.Needless},
 		note:  "in simulation, where a monitor sees all disks and calls",
 	},
 	{

@@ -120,15 +120,15 @@ func (w *evictionWatch) recordAndAwaitRecovery(
 		}
 		w.appendNemesisLine(op)
 	}
-	appendLine(Inject, harness.Invoke, nil)
-	appendLine(Inject, harness.OK, new(e))
+	appendLine(timeline.Inject, harness.Invoke, nil)
+	appendLine(timeline.Inject, harness.OK, new(e))
 	w.progress.addNote("the pod of " + string(n) + " was evicted or deleted from outside the run")
 
 	ctx, cancel := context.WithTimeout(ctx, w.opts.StartLimit)
 	defer cancel()
 	for !replaced() && ctxtime.Sleep(ctx, evictionPollEvery) {
 	}
-	appendLine(Heal, harness.Invoke, nil)
+	appendLine(timeline.Heal, harness.Invoke, nil)
 	for ctx.Err() == nil && !w.isServing(ctx, n) {
 		ctxtime.Sleep(ctx, evictionPollEvery)
 	}
@@ -137,11 +137,11 @@ func (w *evictionWatch) recordAndAwaitRecovery(
 		e.Problems = []string{"the pod of " + string(n) + " was evicted or deleted from outside " +
 			"the run, and did not return in time"}
 		w.recordProblem(doubt.NotServing, "%s", e.Problems[0])
-		appendLine(Heal, harness.Info, &e)
+		appendLine(timeline.Heal, harness.Info, &e)
 		return
 	}
 	e.Healed = w.now()
-	appendLine(Heal, harness.OK, &e)
+	appendLine(timeline.Heal, harness.OK, &e)
 }
 
 func (w *evictionWatch) isServing(ctx context.Context, n harness.NodeID) bool {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
 )
@@ -71,7 +72,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	var evidence harness.Evidence
 	if err := r.resolveRole(ctx, &f, f.Stop+delay, over); err != nil {
 		evidence.Missed = errors.Is(err, errNoNode)
-		r.runAndRecordFaultAction(f, Inject, &evidence, func() error { return err })
+		r.runAndRecordFaultAction(f, timeline.Inject, &evidence, func() error { return err })
 		return
 	}
 
@@ -90,8 +91,8 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		defer r.throttleOnLongRecovery(delay)()
 	}
 
-	r.runAndRecordFaultAction(f, Heal, &evidence, func() error {
-		defer r.rereads.trackFaultAction(f, Heal, r.now)()
+	r.runAndRecordFaultAction(f, timeline.Heal, &evidence, func() error {
+		defer r.rereads.trackFaultAction(f, timeline.Heal, r.now)()
 		err := r.healFault(ctx, f, &evidence, delay)
 		stage.advanceTo(faultRecovering)
 		if err == nil && restart != nil && restartsNodes(f) {
@@ -114,8 +115,8 @@ func (r *loadPhase) injectFault(
 	ctx context.Context, f *harness.Fault, evidence *harness.Evidence, triggeredBy harness.NodeID, delay time.Duration,
 ) {
 	r.extendLinksToAddedNodes(f)
-	r.runAndRecordFaultAction(*f, Inject, evidence, func() error {
-		defer r.rereads.trackFaultAction(*f, Inject, r.now)()
+	r.runAndRecordFaultAction(*f, timeline.Inject, evidence, func() error {
+		defer r.rereads.trackFaultAction(*f, timeline.Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
 		defer cancel()

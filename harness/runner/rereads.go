@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/field"
+	"cartwheel/harness/history/timeline"
 )
 
 const (
@@ -49,7 +50,7 @@ func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func(
 	switch {
 	case f.Does(harness.SkewsClocks | harness.RunsTask):
 		return func() {}
-	case action == Inject && !moves:
+	case action == timeline.Inject && !moves:
 		return func() { x.outages.Add(1) }
 	case !moves:
 		x.outages.Add(-1)

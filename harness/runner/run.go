@@ -27,12 +27,6 @@ import (
 	"cartwheel/internal/secret"
 )
 
-// Actions in the history lines of the nemesis.
-const (
-	Inject = "inject"
-	Heal   = "heal"
-)
-
 // A Recording is what [Record] returns and [Conclude] checks.
 type Recording struct {
 	Plan    harness.Plan

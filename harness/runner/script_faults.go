@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/panics"
 	"cartwheel/nemesis/schedule"
 )
@@ -67,7 +68,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 	d.faults, d.heals[f.ID] = append(d.faults, f), heal
 	d.mu.Unlock()
 
-	d.runFaultAction(f, Inject, &e, func() (err error) {
+	d.runFaultAction(f, timeline.Inject, &e, func() (err error) {
 		ctx, cancel := context.WithTimeout(d.ctx, r.opts.FaultLimit)
 		defer cancel()
 		e, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
@@ -130,7 +131,7 @@ func (d *Driver) laterMemberChange(f harness.Fault) string {
 // heal heals f, the i-th fault of the script.
 func (d *Driver) heal(i int, f harness.Fault, e *harness.Evidence) {
 	r, stop := d.load, d.load.now()
-	d.runFaultAction(f, Heal, e, func() error {
+	d.runFaultAction(f, timeline.Heal, e, func() error {
 		err := r.healFault(d.ctx, f, e, 0)
 		if err == nil && restartsNodes(f) {
 			r.awaitRestartedNodes(d.ctx, f, e)

@@ -168,11 +168,11 @@ func (s *crashRestarter) restart(ctx context.Context, n harness.NodeID) {
 		Injected: now, Probes: []harness.Probe{{When: "during", What: string(n) + " alive", Time: now}},
 	}
 	s.recoveries.underway.Add(1)
-	s.runAndRecordFaultAction(f, Inject, &e, func() error { return nil })
+	s.runAndRecordFaultAction(f, timeline.Inject, &e, func() error { return nil })
 	s.progress.addNote("restarting " + string(n) + " after a crash")
 	s.starting.Go(func() {
 		defer s.recoveries.underway.Add(-1)
-		s.runAndRecordFaultAction(f, Heal, &e, func() error {
+		s.runAndRecordFaultAction(f, timeline.Heal, &e, func() error {
 			start, cancel := context.WithTimeout(ctx, s.opts.FaultLimit)
 			defer cancel()
 			if err := s.killer.Restart(start, n); err != nil {

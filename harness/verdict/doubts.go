@@ -39,7 +39,8 @@ func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 	return doubts
 }
 
-// recordedProblems returns the problems of a run from the completion of its [EndOp].
+// recordedProblems returns the problems of a run from the completion of its
+// [harness.EndOp].
 func recordedProblems(end harness.Op) (problems doubt.List) {
 	fallback := doubt.Other // for the histories of earlier releases, which have only the error
 	for _, flaw := range end.Flaws {

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/generator"
+	"cartwheel/harness/history/episodetheme"
 	"cartwheel/workloads"
 )
 
@@ -50,7 +51,7 @@ func (n episodeGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gene
 		Process: oneOf(c.Rand, c.Free...),
 		F:       harness.Episode,
 		Key:     fmt.Sprint("episode", n),
-		Action:  oneOf(c.Rand, harness.Themes()...),
+		Action:  oneOf(c.Rand, episodetheme.All()...),
 		Element: strconv.FormatUint(c.Rand.Uint64(), 10),
 	}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, n + 1

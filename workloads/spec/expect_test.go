@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 )
 
 func TestFailedControlExplainsOnlyItsEarliestUnintendedViolation(t *testing.T) {
 	res := withoutKinds(harness.Result{Findings: []harness.Finding{
 		{Checker: "lost-writes", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "lost-write"}}},
 		{Checker: "audits", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{
-			{Kind: harness.LostCopy, Invariant: "effect", At: 2, Story: []string{"The effect."}},
-			{Kind: harness.Neglected, Invariant: "cause", At: 1, Story: []string{"The cause."}},
+			{Kind: invariantkind.LostCopy, Invariant: "effect", At: 2, Story: []string{"The effect."}},
+			{Kind: invariantkind.Neglected, Invariant: "cause", At: 1, Story: []string{"The cause."}},
 		}},
 	}}, []string{"lost-write"})
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history"
 )
@@ -260,7 +261,7 @@ func (p *parser) addCompletion(op harness.Op, kind string, options map[string]st
 	}
 
 	if what, ok := options["wrong"]; ok {
-		op.Flaws = []harness.Flaw{{Kind: harness.WrongAnswer, Count: 1, What: "Get()\n" + what}}
+		op.Flaws = []harness.Flaw{{Kind: invariantkind.WrongAnswer, Count: 1, What: "Get()\n" + what}}
 	}
 
 	op.Blamed = options["blamed"] == "yes"

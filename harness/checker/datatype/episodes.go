@@ -9,8 +9,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/episodetheme"
 	"cartwheel/harness/history/timeline"
 )
 
@@ -24,7 +26,7 @@ func Episodes() harness.Checker { return batch.NewWholeChecker("episodes", check
 const peerClockRetention = 12 * time.Second
 
 func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
-	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
+	c := finding.Collect(finding.Terms{}, invariantkind.WrongAnswer)
 	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
 		return !w.Fault.Does(harness.SkewsClocks)
 	})
@@ -37,7 +39,7 @@ func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
 			begun[op.Process] = op
 			continue
 		}
-		if op.Action == harness.OfTime && slices.ContainsFunc(skews, func(w timeline.Window) bool {
+		if op.Action == episodetheme.Time && slices.ContainsFunc(skews, func(w timeline.Window) bool {
 			return w.Begun <= op.Time && begun[op.Process].Time-peerClockRetention <= w.To
 		}) {
 			continue

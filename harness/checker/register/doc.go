@@ -5,8 +5,9 @@
 // in which the register must have held each value. [Linearizable] also asks Porcupine to search for
 // an order. [Register] also accepts histories in which values repeat, for which it uses its own
 // search, specialised for registers (order.go). [Staleness] measures the distance from
-// linearizability. For stores with weaker guarantees, [LastValue] and [TimedSessions] use only
-// real-time order.
+// linearizability. Package property has the checkers for stores with weaker guarantees.
+//
+// [Limits] bound the memory of all these searches.
 //
 // Registers follow Herlihy and Wing (TOPLAS 1990), zones Gibbons and Korach (SIAM J. Comput.
 // 1997).

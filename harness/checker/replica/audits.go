@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/timeline"
 )
@@ -29,12 +30,12 @@ func Audits() harness.Checker { return index.NewKeyChecker("audits", checkAudits
 const EarlierValuesKept = "earlier-values-kept"
 
 func checkAudits(_ context.Context, x *index.Index) harness.Finding {
-	c := x.Collect(harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
-		harness.TwiceOwner, harness.UnevenShares, harness.OtherLayout, harness.ForgottenMember,
-		harness.ReturnedMember,
-		harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
-		harness.AstrayHints, harness.Unchecked, harness.TombstoneLeft, harness.EndlessRepair,
-		harness.WrongAnswer, harness.LostCopy, harness.Neglected, harness.Needless)
+	c := x.Collect(invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.Amnesia,
+		invariantkind.TwiceOwner, invariantkind.UnevenShares, invariantkind.OtherLayout, invariantkind.ForgottenMember,
+		invariantkind.ReturnedMember,
+		invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.Starved, invariantkind.StuckHints,
+		invariantkind.AstrayHints, invariantkind.Unchecked, invariantkind.TombstoneLeft, invariantkind.EndlessRepair,
+		invariantkind.WrongAnswer, invariantkind.LostCopy, invariantkind.Neglected, invariantkind.Needless)
 
 	nodes := 0
 	var doubts []string
@@ -46,16 +47,16 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
-			if flaw.Kind == harness.Amnesia && wasRolledBack(x.Faults, op.Node) {
+			if flaw.Kind == invariantkind.Amnesia && wasRolledBack(x.Faults, op.Node) {
 				continue // the node is right
 			}
-			if flaw.Kind == harness.EndlessRepair && flaw.Count <= repairsAllowed(x.Faults) {
+			if flaw.Kind == invariantkind.EndlessRepair && flaw.Count <= repairsAllowed(x.Faults) {
 				continue
 			}
 			if flaw.Invariant == EarlierValuesKept && len(nodesWithLostDisks(x.Faults)) > 1 {
 				continue
 			}
-			if flaw.Kind == harness.ForgottenMember && len(nodesWithLostDisks(x.Faults)) >= len(x.Audits) {
+			if flaw.Kind == invariantkind.ForgottenMember && len(nodesWithLostDisks(x.Faults)) >= len(x.Audits) {
 				continue // no disk may be left that knew
 			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
@@ -63,7 +64,7 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
 				continue
 			}
-			if flaw.Kind == harness.EndlessRepair && len(corrupted) > 1 {
+			if flaw.Kind == invariantkind.EndlessRepair && len(corrupted) > 1 {
 				doubts = append(doubts,
 					fmt.Sprintf("%s reports %s, and faults have damaged bytes of several owners", op.Node, flaw.What))
 				continue
@@ -101,9 +102,9 @@ func explainFlaw(flaw harness.Flaw, n harness.NodeID, line int, audited time.Dur
 		text = fmt.Sprintf("Invariant %s is violated at %s by %s.", flaw.Invariant, story.Time(a.At), flaw.What)
 	case flaw.Invariant != "":
 		text = fmt.Sprintf("Invariant %s is violated by %s.", flaw.Invariant, flaw.What)
-	case flaw.Kind == harness.WrongAnswer:
+	case flaw.Kind == invariantkind.WrongAnswer:
 		text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
-	case flaw.Kind == harness.LostCopy, flaw.Kind == harness.Neglected, flaw.Kind == harness.Needless:
+	case flaw.Kind == invariantkind.LostCopy, flaw.Kind == invariantkind.Neglected, flaw.Kind == invariantkind.Needless:
 		text = fmt.Sprintf("The monitor saw %s.", flaw.What)
 	}
 
@@ -134,7 +135,7 @@ func repairsAllowed(faults []timeline.Window) int {
 // mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be
 // corrupted too. corrupted lists the nodes whose disks were corrupted by faults.
 func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, corrupted []harness.NodeID) bool {
-	return f.Kind == harness.DamagedRecord && len(corrupted) > 1 && slices.Contains(corrupted, n)
+	return f.Kind == invariantkind.DamagedRecord && len(corrupted) > 1 && slices.Contains(corrupted, n)
 }
 
 // corruptedNodes returns the distinct nodes whose disks a fault has corrupted.

@@ -8,15 +8,16 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/finding/invariantkind"
 )
 
 func TestAuditsReportInvariantViolations(t *testing.T) {
-	drift := harness.Flaw{Kind: harness.TreeDrift, Count: 2, What: "2 leaves that are wrong"}
-	damaged := harness.Flaw{Kind: harness.DamagedRecord, Count: 1, What: "1 damaged record of 3"}
+	drift := harness.Flaw{Kind: invariantkind.TreeDrift, Count: 2, What: "2 leaves that are wrong"}
+	damaged := harness.Flaw{Kind: invariantkind.DamagedRecord, Count: 1, What: "1 damaged record of 3"}
 	one := []harness.Op{{Node: "n1", Kind: harness.OK, Flaws: []harness.Flaw{damaged}}}
 	endless := []harness.Op{{
 		Node: "n1", Kind: harness.OK,
-		Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: 4, What: "the same again"}},
+		Flaws: []harness.Flaw{{Kind: invariantkind.EndlessRepair, Count: 4, What: "the same again"}},
 	}}
 
 	for _, c := range []struct {
@@ -40,7 +41,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 		{
 			name: "a named invariant", audits: []harness.Op{{
 				Node: "n1", Kind: harness.OK, Flaws: []harness.Flaw{{
-					Kind: harness.LostCopy, Invariant: "durable-acks", Count: 1, What: "n2 at 1s: why",
+					Kind: invariantkind.LostCopy, Invariant: "durable-acks", Count: 1, What: "n2 at 1s: why",
 				}},
 			}}, want: harness.Invalid, says: "Invariant durable-acks is violated by n2 at 1s: why.",
 		},
@@ -149,7 +150,7 @@ func TestAuditsLimitRepeatedRepairs(t *testing.T) {
 			}
 			h = withAudit(h, harness.Op{
 				Node: "n1", Kind: harness.OK,
-				Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: repairs, What: "the same again"}},
+				Flaws: []harness.Flaw{{Kind: invariantkind.EndlessRepair, Count: repairs, What: "the same again"}},
 			})
 
 			if f := Audits().Check(t.Context(), h); f.Verdict != want {

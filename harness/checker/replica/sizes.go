@@ -6,6 +6,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/history/diskrecord"
 )
 
@@ -28,7 +29,7 @@ func checkSizes(x *index.Index, c *finding.Collector) {
 	for _, size := range record.Sizes {
 		if what := describeOversize(size); what != "" {
 			text := fmt.Sprintf("Invariant %s is violated by key %s: %s.", vectorsStaySmall, size.Key, what)
-			c.Add(harness.Neglected, 0, func() harness.Anomaly {
+			c.Add(invariantkind.Neglected, 0, func() harness.Anomaly {
 				return harness.Anomaly{Key: size.Key, Invariant: vectorsStaySmall, Ops: []int{}, Story: []string{text}}
 			})
 		}

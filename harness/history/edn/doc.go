@@ -2,7 +2,7 @@
 // check our histories, and our checkers can check theirs.
 //
 // [Read] accepts history.edn, in which each operation is a map, and the printed lines of
-// history.txt and jepsen.log. [ReadJSON] accepts the same fields in JSON. A [Shape] says what the
+// history.txt and jepsen.log. [LoadJSON] accepts the same fields in JSON. A [Shape] says what the
 // operations are:
 //
 //   - :read, :write, :delete, :cas, :add (or :broadcast) and :append on single keys

@@ -11,7 +11,6 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"cartwheel/harness"
 	"cartwheel/harness/history"
 )
 
@@ -24,12 +23,7 @@ func IsJSON(head []byte) bool {
 	return bytes.HasPrefix(head, []byte("{")) && jepsenJSONPattern.Match(head)
 }
 
-// ReadJSON is [Read] for a history with Jepsen's fields in JSON, on lines or in an array.
-func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
-	return collectOps(LoadJSON(r, o))
-}
-
-// LoadJSON is [Load] for such a history.
+// LoadJSON is [Load] for a history with Jepsen's fields in JSON, on lines or in an array.
 func LoadJSON(r io.Reader, o Options) (*History, error) {
 	all := new(packedRecords)
 	err := history.Values(r, func(line int, object jsontext.Value) error {

@@ -50,7 +50,7 @@ func TestEveryFormatRefusesAnEndlessOperation(t *testing.T) {
 	}
 
 	asEDN := func(r io.Reader) error { _, _, err := Read(r, Options{}); return err }
-	asJSON := func(r io.Reader) error { _, _, err := ReadJSON(r, Options{}); return err }
+	asJSON := func(r io.Reader) error { _, _, err := collectOps(LoadJSON(r, Options{})); return err }
 	ours := func(r io.Reader) error { _, err := history.ReadValues(r); return err }
 	const write = "{:process 0 :type :invoke :f :write :value "
 	for _, c := range []struct {

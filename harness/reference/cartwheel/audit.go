@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/client"
@@ -54,7 +55,7 @@ func (t *Target) uncollectedTombstoneFlaws(report client.TreeReport) []harness.F
 		return nil
 	}
 	return []harness.Flaw{{
-		Kind: harness.TombstoneLeft, Count: report.Check.Tombstones,
+		Kind: invariantkind.TombstoneLeft, Count: report.Check.Tombstones,
 		What: fmt.Sprintf("%d tombstones that are still there after %d searches by every node in a quiescent cluster",
 			report.Check.Tombstones, tombstoneScansNeeded),
 	}}
@@ -115,7 +116,7 @@ func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.N
 
 	out := layoutViolations(l, m, t.departedNodes())
 	if st.Version != other.Version || st.Live != other.Live {
-		out = append(out, harness.Flaw{Kind: harness.OtherLayout, Count: 1, What: fmt.Sprintf(
+		out = append(out, harness.Flaw{Kind: invariantkind.OtherLayout, Count: 1, What: fmt.Sprintf(
 			"%d live versions of the layout up to %d (%016x), where %s has %d up to %d (%016x)", st.Live,
 			st.Version.Number, st.Version.ID, c.Nodes()[0], other.Live, other.Version.Number, other.Version.ID)})
 	}
@@ -139,7 +140,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 
 	if duplicates > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.TwiceOwner,
+			Kind:  invariantkind.TwiceOwner,
 			Count: duplicates,
 			What: fmt.Sprintf("%d of %d partitions with fewer than %d owners",
 				duplicates, len(l.Partitions), l.Replicas),
@@ -156,7 +157,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 
 	if alike && duplicates == 0 && most > least+1 {
 		out = append(out, harness.Flaw{
-			Kind: harness.UnevenShares, Count: most - least,
+			Kind: invariantkind.UnevenShares, Count: most - least,
 			What: fmt.Sprintf("a node that owns %d partitions, and one of equal capacity that owns %d", most, least),
 		})
 	}
@@ -164,7 +165,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 	for _, member := range l.Members {
 		if slices.Contains(m.Removed, member.ID) {
 			out = append(out, harness.Flaw{
-				Kind: harness.ReturnedMember, Count: 1,
+				Kind: invariantkind.ReturnedMember, Count: 1,
 				What: fmt.Sprintf("%s among the members, although it was removed", member.ID),
 			})
 		}
@@ -175,7 +176,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 		isMember := slices.ContainsFunc(m.Nodes, func(s admin.MemberState) bool { return s.ID == n })
 		if len(m.Live) == 1 && !isMember && !slices.Contains(m.Removed, n) {
 			out = append(out, harness.Flaw{
-				Kind: harness.ForgottenMember, Count: 1,
+				Kind: invariantkind.ForgottenMember, Count: 1,
 				What: fmt.Sprintf("no memory of %s, which has left: it could come back with its old data", n),
 			})
 		}
@@ -191,15 +192,16 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 	}
 
 	if k := report.Check; k != nil {
-		add(harness.TreeDrift, k.Drift(),
+		add(invariantkind.TreeDrift, k.Drift(),
 			"hash trees that do not match %d records: %d wrong leaves, %d leaves without a record, %d trees with another sum than their leaves",
 			k.Keys, k.Leaves, k.Orphans, k.Trees)
-		add(harness.DamagedRecord, k.Damaged, "%d damaged records of %d", k.Damaged, k.Keys)
+		add(invariantkind.DamagedRecord, k.Damaged, "%d damaged records of %d", k.Damaged, k.Keys)
 	}
 
 	drift, amnesia := int(st.Counters["tree_drift"]), int(st.Counters["storage_amnesia"])
-	add(harness.TreeDrift, drift, "%d wrong sums in its hash trees that it found and repaired while it served", drift)
-	add(harness.Amnesia, amnesia, "events of its own that it had forgotten, %d times", amnesia)
+	add(invariantkind.TreeDrift, drift,
+		"%d wrong sums in its hash trees that it found and repaired while it served", drift)
+	add(invariantkind.Amnesia, amnesia, "events of its own that it had forgotten, %d times", amnesia)
 	return out
 }
 
@@ -209,7 +211,7 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 	if most, limit := st.Counters["hints_at_once"], st.Counters["hints_at_once_limit"]; most > limit {
 		out = append(out, harness.Flaw{
-			Kind:  harness.HintFlood,
+			Kind:  invariantkind.HintFlood,
 			Count: int(most - limit),
 			What: fmt.Sprintf("%d deliveries of hints to one node at the same time, where %d are allowed",
 				most, limit),
@@ -218,7 +220,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if astray := st.Counters["hints_astray"]; astray > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.AstrayHints,
+			Kind:  invariantkind.AstrayHints,
 			Count: int(astray),
 			What: fmt.Sprintf(
 				"%d hints that it dropped although an owner in the newest layout had not acknowledged them, of %d delivered", astray, st.Counters["hints_delivered"]),
@@ -227,7 +229,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if beyond := st.Counters["admission_granted_beyond"]; beyond > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.Starved,
+			Kind:  invariantkind.Starved,
 			Count: int(beyond),
 			What: fmt.Sprintf(
 				"%d slices of background work that began too early, of %d while clients' requests had been late for seconds", beyond, st.Counters["admission_granted_late"]),
@@ -236,7 +238,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if broken := st.Counters["repair_checks_broken"]; broken > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.Unchecked,
+			Kind:  invariantkind.Unchecked,
 			Count: int(broken),
 			What:  fmt.Sprintf("%d checks of its hash trees that it gave up, so that it may miss other damage", broken),
 		})
@@ -244,7 +246,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if st.Hints > 0 && !hasDownPeers(st) && exact {
 		out = append(out, harness.Flaw{
-			Kind:  harness.StuckHints,
+			Kind:  invariantkind.StuckHints,
 			Count: int(st.Hints),
 			What: fmt.Sprintf(
 				"%d hints that it has not delivered, although every peer is up and the load ended long ago", st.Hints),
@@ -254,7 +256,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 	// The checker decides whether the faults of the run explain that many.
 	if repeats := st.Counters["repair_same"]; repeats > 1 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.EndlessRepair,
+			Kind:  invariantkind.EndlessRepair,
 			Count: int(repeats),
 			What: fmt.Sprintf("the same difference between it and another node, which it has repaired %d times",
 				repeats),
@@ -264,7 +266,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 	// After its own pause a node ignores failed calls, because they say nothing about its peers.
 	if wasted := st.Counters["peer_calls_wasted"]; wasted > 0 && exact && st.Counters["detector_stalls"] == 0 {
 		out = append(out, harness.Flaw{
-			Kind:  harness.WastedCalls,
+			Kind:  invariantkind.WastedCalls,
 			Count: int(wasted),
 			What:  fmt.Sprintf("%d calls to peers that had not answered the calls before", wasted),
 		})

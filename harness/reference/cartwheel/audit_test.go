@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/client"
@@ -22,15 +22,15 @@ func TestNodeFindingsBecomeViolations(t *testing.T) {
 		{name: "not checked"},
 		{
 			name: "trees", check: &admin.TreeCheck{Leaves: 1, Orphans: 2, Trees: 3},
-			want: map[string]int{harness.TreeDrift: 6},
+			want: map[string]int{invariantkind.TreeDrift: 6},
 		},
-		{name: "records", check: &admin.TreeCheck{Damaged: 4}, want: map[string]int{harness.DamagedRecord: 4}},
+		{name: "records", check: &admin.TreeCheck{Damaged: 4}, want: map[string]int{invariantkind.DamagedRecord: 4}},
 		{
 			name: "noticed before", counters: map[string]uint64{
 				"tree_drift":      5,
 				"storage_amnesia": 6, "hints_held": 7,
 			},
-			want: map[string]int{harness.TreeDrift: 5, harness.Amnesia: 6},
+			want: map[string]int{invariantkind.TreeDrift: 5, invariantkind.Amnesia: 6},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -67,14 +67,14 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		want  map[string]int
 	}{
 		{exact: true, want: map[string]int{
-			harness.HintFlood: 2, harness.WastedCalls: 3,
-			harness.Starved: 7, harness.StuckHints: 5, harness.AstrayHints: 2,
-			harness.EndlessRepair: 2,
+			invariantkind.HintFlood: 2, invariantkind.WastedCalls: 3,
+			invariantkind.Starved: 7, invariantkind.StuckHints: 5, invariantkind.AstrayHints: 2,
+			invariantkind.EndlessRepair: 2,
 		}},
 		// On a real machine, overload can explain the other counters.
 		{exact: false, want: map[string]int{
-			harness.HintFlood: 2, harness.Starved: 7,
-			harness.AstrayHints: 2, harness.EndlessRepair: 2,
+			invariantkind.HintFlood: 2, invariantkind.Starved: 7,
+			invariantkind.AstrayHints: 2, invariantkind.EndlessRepair: 2,
 		}},
 	} {
 		got := map[string]int{}
@@ -123,16 +123,16 @@ func TestLayoutInvariants(t *testing.T) {
 			{"n1", "n1", "n2"},
 			even[1],
 			even[2],
-		}, capacity: 1, want: []string{harness.TwiceOwner}},
-		{name: "more than a share", partitions: uneven, capacity: 1, want: []string{harness.UnevenShares}},
+		}, capacity: 1, want: []string{invariantkind.TwiceOwner}},
+		{name: "more than a share", partitions: uneven, capacity: 1, want: []string{invariantkind.UnevenShares}},
 		{name: "of a larger node", partitions: uneven, capacity: 2},
 		{
 			name: "who left is not remembered", partitions: even, capacity: 1,
-			gone: []store.NodeID{"n4", "n5"}, want: []string{harness.ForgottenMember},
+			gone: []store.NodeID{"n4", "n5"}, want: []string{invariantkind.ForgottenMember},
 		},
 		{
 			name: "who was removed is a member", partitions: even, capacity: 1, removed: "n3",
-			want: []string{harness.ReturnedMember},
+			want: []string{invariantkind.ReturnedMember},
 		},
 		{name: "who was to leave stays", partitions: even, capacity: 1, gone: []store.NodeID{"n3"}},
 	} {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/reference/model"
 	"cartwheel/store"
 	"cartwheel/store/client"
@@ -28,7 +29,7 @@ func (t *Target) recordViolation(invariant string, n harness.NodeID, what string
 	defer t.mu.Unlock()
 	if len(t.violations) < violationsMax {
 		t.violations = append(t.violations, harness.Flaw{
-			Kind: harness.WrongAnswer, Invariant: invariant, Count: 1, What: string(n) + ": " + what,
+			Kind: invariantkind.WrongAnswer, Invariant: invariant, Count: 1, What: string(n) + ": " + what,
 		})
 	}
 }

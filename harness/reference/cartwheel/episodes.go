@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/reference/model"
 	"cartwheel/store/client"
 )
@@ -19,7 +20,7 @@ func (s *session) runModelTestEpisode(ctx context.Context, op harness.Op) (harne
 	}
 	err = model.Play(ctx, s.conn, s.cluster, op.Action, seed)
 	if violation, ok := errors.AsType[*model.Wrong](err); ok {
-		flaw := harness.Flaw{Kind: harness.WrongAnswer, Count: 1, What: violation.Error()}
+		flaw := harness.Flaw{Kind: invariantkind.WrongAnswer, Count: 1, What: violation.Error()}
 		return harness.Reading{Flaws: []harness.Flaw{flaw}}, nil
 	}
 	return harness.Reading{}, err

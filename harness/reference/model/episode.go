@@ -13,7 +13,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"cartwheel/harness"
+	"cartwheel/harness/history/episodetheme"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/clock"
@@ -49,7 +49,7 @@ func (w *Wrong) Sentence() string {
 // episodeTimeout is the time limit of an episode.
 const episodeTimeout = 3 * time.Second
 
-// Play runs the episode for a seed and one of [harness.Themes]. Each seed uses its own keys. The
+// Play runs the episode for a seed and one of [episodetheme.All]. Each seed uses its own keys. The
 // error is a *[Wrong], or else the failure that ended the episode early.
 func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, episodeTimeout)
@@ -65,11 +65,11 @@ func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme s
 
 	e.kv = e.newClient(clock.System)
 	switch theme {
-	case harness.OfKeys, harness.OfTime:
-		return e.runKeysEpisode(ctx, theme == harness.OfTime)
-	case harness.OfValues:
+	case episodetheme.Keys, episodetheme.Time:
+		return e.runKeysEpisode(ctx, theme == episodetheme.Time)
+	case episodetheme.Values:
 		return e.runCRDTEpisode(ctx)
-	case harness.OfOptions:
+	case episodetheme.Options:
 		return e.runRequestOptionsEpisode(ctx)
 	}
 	return fmt.Errorf("there are no episodes of %q", theme)

@@ -9,7 +9,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"cartwheel/harness"
+	"cartwheel/harness/history/episodetheme"
 	"cartwheel/harness/reference/model"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/store"
@@ -82,7 +82,7 @@ func firstFailure(t *testing.T, theme string, seeds uint64, change func(any)) (e
 const plans = "plans"
 
 func TestCorrectStoreMatchesTheModel(t *testing.T) {
-	for _, theme := range append(harness.Themes(), plans) {
+	for _, theme := range append(episodetheme.All(), plans) {
 		if err := firstFailure(t, theme, 40, func(any) {}); err != nil {
 			t.Errorf("%s:\n%v", theme, err)
 		}
@@ -100,15 +100,15 @@ func TestIgnoredRequestFieldsAreDetected(t *testing.T) {
 		ignores, theme, says string
 		change               func(any)
 	}{
-		{"contexts", harness.OfKeys, "It ", on(func(q *put) { q.Context = nil })},
-		{"values", harness.OfValues, "It ", on(func(q *put) { q.Value = nil })},
-		{"times to live", harness.OfTime, "It shows", on(func(q *put) {
+		{"contexts", episodetheme.Keys, "It ", on(func(q *put) { q.Context = nil })},
+		{"values", episodetheme.Values, "It ", on(func(q *put) { q.Value = nil })},
+		{"times to live", episodetheme.Time, "It shows", on(func(q *put) {
 			q.Options = &storepb.WriteOptions{Pw: 2}
 		})},
-		{"prefixes", harness.OfKeys, "It lists", on(func(q *list) { q.Prefix = nil })},
-		{"where a page begins", harness.OfKeys, "It lists", on(func(q *list) { q.After = nil })},
-		{"options of gets", harness.OfOptions, "", on(func(q *get) { q.Options = nil })},
-		{"options of deletes", harness.OfOptions, "", on(func(q *remove) { q.Options = nil })},
+		{"prefixes", episodetheme.Keys, "It lists", on(func(q *list) { q.Prefix = nil })},
+		{"where a page begins", episodetheme.Keys, "It lists", on(func(q *list) { q.After = nil })},
+		{"options of gets", episodetheme.Options, "", on(func(q *get) { q.Options = nil })},
+		{"options of deletes", episodetheme.Options, "", on(func(q *remove) { q.Options = nil })},
 		{"capacities", plans, "The plan has", on(func(q *storepb.StageRequest) {
 			q.Wishes[0].Capacity = 0
 		})},

@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/calls"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -276,7 +276,7 @@ func injectedFaults(all []calls.Call) iter.Seq2[calls.Call, calls.Call] {
 	return func(yield func(inject, heal calls.Call) bool) {
 		for i, inject := range all {
 			f := inject.Done.Fault
-			if f == nil || inject.Inv.Action != runner.Inject || !failure.IsInjected(*f) {
+			if f == nil || inject.Inv.Action != timeline.Inject || !failure.IsInjected(*f) {
 				continue
 			}
 

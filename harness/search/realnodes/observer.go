@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/uptime"
 	"cartwheel/harness/history/errorkind"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/workloads/together"
 )
@@ -154,7 +154,7 @@ func (o *historyObserver) readLine(line []byte) {
 	}
 	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {
 		o.memberChangeStuck.Store(true)
-	} else if len(op.Evidence.Changes) > 0 && op.Action == runner.Heal && op.Kind == harness.OK {
+	} else if len(op.Evidence.Changes) > 0 && op.Action == timeline.Heal && op.Kind == harness.OK {
 		o.membershipReverted.Store(true)
 	}
 
@@ -163,12 +163,12 @@ func (o *historyObserver) readLine(line []byte) {
 		return
 	case op.F == harness.EndOp:
 		o.beginActivity("checking and stopping")
-	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
+	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == timeline.Inject:
 		o.crashesByWorkload[together.Owner(o.firstFailedKeyByNode[op.Fault.Nodes[0]])]++
 	case op.Process >= 0 && op.Error != "" && o.failing[op.Node] == "" && o.mixed:
 		o.firstFailedKeyByNode[op.Node] = op.Key
 	case op.Fault != nil:
-		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
+		o.events.noteFault(*op.Fault, op.Action == timeline.Inject && op.Kind == harness.OK)
 	case op.Process >= 0 && op.Kind == harness.OK && op.Page == nil:
 		if change := keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}); change != "" {
 			o.writes++

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/reference/sim/monitor"
 	"cartwheel/harness/reference/sim/wire"
@@ -192,45 +193,51 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 		bug                   bug
 	}{
 		{
-			harness.LostCopy, "durable-acks", "are not on its disk",
+			invariantkind.LostCopy, "durable-acks", "are not on its disk",
 			wrapStorage(func(kv storage.KV) storage.KV { return unsyncedKV{kv} }),
 		},
 		{
-			harness.LostCopy, "copies-only-grow", "by one that knows less",
+			invariantkind.LostCopy, "copies-only-grow", "by one that knows less",
 			wrapStorage(func(kv storage.KV) storage.KV { return blindKV{kv} }),
 		},
 		{
-			harness.WrongAnswer, "answers-match-disk", "ReplicaGet lacks versions",
+			invariantkind.WrongAnswer, "answers-match-disk", "ReplicaGet lacks versions",
 			wrapStorage(func(kv storage.KV) storage.KV { return blindKV{kv} }),
 		},
 		{
-			harness.LostCopy, "handoff-before-delete", "it deleted its hint",
+			invariantkind.LostCopy, "handoff-before-delete", "it deleted its hint",
 			dropCalls(func(ofClient bool, _ *merge) bool { return !ofClient }),
 		},
 		{
-			harness.Neglected, "writes-reach-owners", "neither n2 nor a hint",
+			invariantkind.Neglected, "writes-reach-owners", "neither n2 nor a hint",
 			dropCalls(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
 		},
-		{harness.Neglected, "reads-repair", "did not repair", dropCalls(matchAll[merge])},
-		{harness.Neglected, "reads-ask-owners", "did not ask the owner", dropCalls(matchAll[storepb.ReplicaGetRequest])},
-		{harness.Neglected, "peers-stay-in-touch", "has not probed", dropCalls(matchAll[storepb.PingRequest])},
-		{harness.Neglected, "peers-stay-in-touch", "has not gossiped", dropCalls(matchAll[storepb.GossipRequest])},
+		{invariantkind.Neglected, "reads-repair", "did not repair", dropCalls(matchAll[merge])},
 		{
-			harness.Neglected, "hints-are-delivered", "its hints for n2 have waited",
+			invariantkind.Neglected, "reads-ask-owners", "did not ask the owner",
+			dropCalls(matchAll[storepb.ReplicaGetRequest]),
+		},
+		{invariantkind.Neglected, "peers-stay-in-touch", "has not probed", dropCalls(matchAll[storepb.PingRequest])},
+		{invariantkind.Neglected, "peers-stay-in-touch", "has not gossiped", dropCalls(matchAll[storepb.GossipRequest])},
+		{
+			invariantkind.Neglected, "hints-are-delivered", "its hints for n2 have waited",
 			alterCalls(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
 		},
 		{
-			harness.LostCopy, "durable-acks", "has asked 1 to sync",
+			invariantkind.LostCopy, "durable-acks", "has asked 1 to sync",
 			alterCalls(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
 		},
 		{
-			harness.Neglected, "reads-ask-owners", "gave up on its floor",
+			invariantkind.Neglected, "reads-ask-owners", "gave up on its floor",
 			dropCalls(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},
-		{harness.LostCopy, "backups-restore", "does not bring back", func(s *sim.Seams) { s.FS = logLosingFS{s.FS} }},
-		{harness.Neglected, "process-is-notified", "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
-		{harness.Neglected, "process-is-notified", "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
-		{harness.Needless, "no-false-alarms", `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
+		{
+			invariantkind.LostCopy, "backups-restore", "does not bring back",
+			func(s *sim.Seams) { s.FS = logLosingFS{s.FS} },
+		},
+		{invariantkind.Neglected, "process-is-notified", "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
+		{invariantkind.Neglected, "process-is-notified", "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
+		{invariantkind.Needless, "no-false-alarms", `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			m := monitor.New(func(*node.Config) {})
