@@ -5,6 +5,9 @@ import (
 	"time"
 )
 
+// ReferenceStoreName is the name of the reference store, on the command line and in stored runs.
+const ReferenceStoreName = "cartwheel"
+
 // The names in this file belong to the reference store: only its target, its workloads and its
 // checkers use them. They are in this package because stored histories and plans have them.
 

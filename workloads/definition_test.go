@@ -14,11 +14,12 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge/bridgetest"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history/edn"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads"
 )
 
@@ -103,12 +104,12 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 
 	endless, address := w.Generator, listener.Addr().String()
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(100, endless(s)) }
-	store := target.Store{Name: "fake", Protocol: target.Program([]string{relay, address}, "")}
+	store := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewProgramProtocol([]string{relay, address}, "")}
 	res, err := runner.Run(t.Context(), runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 		Dir: t.TempDir(), Report: report.WriteFromBatchedHistory,
-		Target:  store.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target:  store.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 		Cluster: fixed.New(map[harness.NodeID]string{"n1": address, "n2": address}),
 	})
 	if err != nil {

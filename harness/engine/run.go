@@ -171,7 +171,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
 		Clients: (t.Concurrency + len(addresses) - 1) / len(addresses), Notef: r.Notef,
-		probeCache: env.ProbeCache,
+		ProbeCache: env.ProbeCache,
 	}
 
 	r.Options = runner.Options{

@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -85,12 +84,9 @@ type Session struct {
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.
 	Waiting func(*NotReady)
 
-	probeCache *sync.Map // not exported, because Session is public as target.Run
+	// ProbeCache is [Env.ProbeCache], or nil. Its keys should have types of their own.
+	ProbeCache *sync.Map
 }
-
-// ProbeCacheOf returns the [Env.ProbeCache] of a run, or an empty map. Keys should have types of
-// their own.
-func ProbeCacheOf(s Session) *sync.Map { return cmp.Or(s.probeCache, new(sync.Map)) }
 
 // A Shell runs commands for nodes, usually in their containers.
 type Shell interface {

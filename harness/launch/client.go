@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/rules"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/harness/verdict/failure"
 )
 
 var errInspected = errors.New("the run only checked its client")
@@ -30,7 +30,7 @@ func WithClient(
 			p.store.Name)
 	}
 
-	var known target.Known
+	var known failure.Known
 	if p.store.Known != nil {
 		if known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
 			return engine.Invalidf("%s: known: %w", p.store.Name, err)
@@ -70,7 +70,7 @@ func WithClient(
 }
 
 func (p preparedJob) openBuiltInClient(ctx context.Context, h bridge.Hello) (harness.Client, error) {
-	return p.store.Protocol.Open(ctx, target.Hello{
+	return p.store.Protocol.Open(ctx, thirdparty.Hello{
 		Node: h.Node, Address: h.Address, Nodes: h.Nodes, Workload: h.Workload, Settings: p.Session.Terms.Settings,
 	})
 }

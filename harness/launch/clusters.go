@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
@@ -40,7 +41,7 @@ func (j Job) checkStartable(s target.Store) error {
 	switch {
 	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
 		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster, strings.Join(Clusters(), ", "))
-	case Simulated(j.Cluster) && s.Simulate == nil:
+	case Simulated(j.Cluster) && !j.usesReferenceStore():
 		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
 	case !Simulated(j.Cluster) && s.Pods == nil:
 		return engine.Invalidf("%s has no image to start: attach to running containers (--attach), "+
@@ -138,7 +139,7 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 		tier.Wire.Round = simTiesRoundingUnit
 	}
 
-	fresh, reached := p.store.Simulate(tier, o.Workload.Store)
+	fresh, reached := reference.Simulate(tier, o.Workload.Store)
 	o.Target, o.Started = reached, time.Now()
 	rec, err := sim.Play(ctx, fresh, o)
 	if rec == nil {

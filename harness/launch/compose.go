@@ -43,7 +43,7 @@ func (j Job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 			"--compose", j.Port)
 	case !starts:
 		return s, nil
-	case j.hasExternalNodes() || j.Target == target.OwnName && j.Client == "":
+	case j.hasExternalNodes() || j.Target == harness.ReferenceStoreName && j.Client == "":
 		return s, errors.New("--compose starts a third-party store: it cannot be combined with " +
 			"--attach, --ssh, --nodes-at or --target cartwheel")
 	case j.Image+j.UpgradeFrom+version != "":

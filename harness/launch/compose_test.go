@@ -8,7 +8,7 @@ import (
 	"testing/fstest"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
+	"cartwheel/harness/engine"
 )
 
 func TestFlagsApplyToTheComposeFileOfATargetOrAreRefused(t *testing.T) {
@@ -45,7 +45,7 @@ func TestFlagsApplyToTheComposeFileOfATargetOrAreRefused(t *testing.T) {
 		s, err := j.resolveTarget()
 		got := fmt.Sprint(err)
 		if err == nil && !j.hasExternalNodes() {
-			got = fmt.Sprintf("%d nodes as %s", s.Nodes, s.Pods.Options(target.Run{}).Custom.User)
+			got = fmt.Sprintf("%d nodes as %s", s.Nodes, s.Pods.Options(engine.Session{}).Custom.User)
 		}
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %q, want %q", c.flags, got, c.want)

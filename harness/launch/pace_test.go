@@ -7,12 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/replay"
 	"cartwheel/harness/suite"
-	"cartwheel/harness/target"
 )
 
 const threeNodes = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"
@@ -34,28 +34,28 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		"settings: {wait: [6s, ...]}\n")
 	for name, c := range map[string]struct {
 		k    suite.Config
-		pace target.Pace
+		pace harness.TimeLimits
 		time time.Duration
 	}{
 		"defaults": {
 			suite.Config{Target: writeTargetFile(t, "")},
-			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s},
+			harness.TimeLimits{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s},
 			30 * s,
 		},
 		"file": {
 			suite.Config{Target: file, Settings: "wait=8s"},
-			target.Pace{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s},
+			harness.TimeLimits{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s},
 			110 * s,
 		},
 		"flags": {
 			suite.Config{
 				Target: file, Ready: "true", Quiescent: "test -e 'a b'",
-				Pace: target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
+				Pace: harness.TimeLimits{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
 			},
-			target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
+			harness.TimeLimits{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
 			30 * s,
 		},
-		"our own store": {suite.Config{Target: target.OwnName}, target.Pace{}, 30 * s},
+		"our own store": {suite.Config{Target: harness.ReferenceStoreName}, harness.TimeLimits{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
 		a, err := prepareRun(t, c.k, launch.Hooks{})
@@ -73,7 +73,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		}
 	}
 
-	short := suite.Config{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
+	short := suite.Config{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: harness.TimeLimits{Notice: 40 * s}}
 	if err := check(short); !isUsageError(err, "a run takes 55s at least") {
 		t.Errorf("a run that is too short: %v; want a usage error that asks for 55s", err)
 	}
@@ -104,7 +104,7 @@ func TestShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 		m := newWriteLosingStore()
 		res, err := runOn(t.Context(), m, suite.Config{
 			Nemesis: "pause=n2", Seed: 4, Rate: 20,
-			Pace: target.Pace{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
+			Pace: harness.TimeLimits{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -34,7 +34,7 @@ func (j *Job) installWorkloadProgram(
 	}
 
 	p, err := readWorkloadGreeting(ctx, j.Workload, j.Dir, env.Secrets,
-		cmp.Or(j.Model, described.Promise, harness.EventuallyOne))
+		cmp.Or(j.Model, described.Model, harness.EventuallyOne))
 	if err != nil {
 		return nil, err
 	}

@@ -134,7 +134,7 @@ func (j Job) hasExternalNodes() bool {
 // usesReferenceStore reports whether the job's flags choose the reference store.
 func (j Job) usesReferenceStore() bool {
 	return j.Store == nil && j.Client == "" &&
-		(j.Target == target.OwnName || j.Target == "" && !j.hasExternalNodes() && len(j.Compose) == 0)
+		(j.Target == harness.ReferenceStoreName || j.Target == "" && !j.hasExternalNodes() && len(j.Compose) == 0)
 }
 
 // hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
@@ -151,7 +151,7 @@ func newPlaceholderStore(thirdParty bool) engine.Store {
 	if thirdParty {
 		return thirdparty.Store{}
 	}
-	return reference.Store{Nodes: target.Own().Nodes}
+	return reference.Store{}
 }
 
 // resolveTarget finds the store that a job names.
@@ -164,18 +164,18 @@ func (j Job) resolveTarget() (s target.Store, err error) {
 			return s, errors.New("no client for these nodes: name a program (--client ./client.py) " +
 				"or a store that is known (--target etcd)")
 		}
-		s = target.Store{Name: "the store", Least: 1}
+		s.Name, s.NodesMin = "the store", 1
 		if len(j.Attach) == 1 {
 			s.Name = j.Attach[0]
 		} else if len(j.Compose) > 0 {
 			s.Name = "" // that of the project
 		}
 	default:
-		name := cmp.Or(j.Target, target.OwnName)
+		name := cmp.Or(j.Target, harness.ReferenceStoreName)
 		if j.isFileTarget() && j.Dir != "" && !filepath.IsAbs(name) {
 			name = filepath.Join(j.Dir, name)
 		}
-		if s, err = target.Named(name); err != nil && !usesCompose(s) { // see [Job.withComposeNodes]
+		if s, err = NamedStore(name); err != nil && !usesCompose(s) { // see [Job.withComposeNodes]
 			return s, err
 		}
 	}
@@ -196,7 +196,7 @@ func (j Job) resolveTarget() (s target.Store, err error) {
 		if err != nil {
 			return s, fmt.Errorf("client: %w", err)
 		}
-		s.Protocol, s.Connect, s.Copies = target.Program(words, j.Dir), nil, 0
+		s.Protocol, s.AnySetting = thirdparty.NewProgramProtocol(words, j.Dir), true
 	}
 	if s, err = s.WithRepair(j.ReplicaRepair); err != nil {
 		return s, err
@@ -207,10 +207,8 @@ func (j Job) resolveTarget() (s target.Store, err error) {
 // newEngineStore returns the engine.Store for a target description: the reference store's
 // implementation or the third-party one.
 func (j Job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error) {
-	if s.Copies > 0 {
-		return reference.Store{
-			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,
-		}, nil
+	if j.usesReferenceStore() {
+		return reference.Store{}, nil
 	}
 	if slices.Contains(j.ReferenceFlags, "--repair") {
 		return nil, engine.Invalidf("--repair sets the read repair of cartwheel's own store: "+
@@ -222,22 +220,6 @@ func (j Job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error
 			thirdparty.KnownSettingsHint(s.Settings))
 	}
 
-	return thirdparty.Store{
-		Name:          s.Name,
-		Nodes:         s.Nodes,
-		NodesMin:      s.Least,
-		Model:         s.Promise,
-		Protocol:      s.Protocol,
-		Functions:     s.Functions,
-		Settings:      s.Settings,
-		AnySetting:    j.Client != "",
-		Secrets:       env.Secrets,
-		ProbeCache:    env.ProbeCache,
-		Pace:          s.Pace,
-		Claims:        s.Claims,
-		Crashes:       s.Crashes,
-		Dir:           j.Dir,
-		Layout:        s.Layout,
-		CustomConnect: func(r target.Run) harness.Target { return j.withRunnableCommands(s, r.Shell).Target(r) },
-	}, nil
+	s.Secrets, s.ProbeCache, s.Dir = env.Secrets, env.ProbeCache, j.Dir
+	return s.Store, nil
 }

@@ -8,14 +8,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestAttachedStoreHasItsSettingsForAttaching(t *testing.T) {
 	var j Job
 	j.Target, j.Attach = "riak", []string{"mine"}
 	attached, err := j.resolveTarget()
-	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
+	if got := thirdparty.DefaultSettings(attached.Settings)["notice"]; err != nil || got != "75s" {
 		t.Errorf("an attached Riak has notice=%s, %v; want 75s", got, err)
 	}
 }
@@ -33,7 +33,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.Session.Shell = j.shell(p.Env.ExternalCluster)
+		p.useShell(j.shell(p.Env.ExternalCluster))
 		return p.Env.Store.Connect(p.Session), p.Env.ExternalCluster
 	}
 	store, _ := connect()
@@ -56,7 +56,7 @@ func TestProbeCacheIsSharedOnlyByRunsOfTheSameStore(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return engine.ProbeCacheOf(run.Session)
+		return run.Session.ProbeCache
 	}
 
 	first := cacheOf("leases=off", 1)

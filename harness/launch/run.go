@@ -143,7 +143,8 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 		p.Notef("%s", line)
 	}
 
-	p.Session.Shell, p.Session.OwnsNodes = p.job.shell(c), !p.job.hasExternalNodes()
+	p.useShell(p.job.shell(c))
+	p.Session.OwnsNodes = !p.job.hasExternalNodes()
 	if err := p.checkRepairCanRun(p.Session.Shell); err != nil {
 		return engine.NotStartedResult(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
 )
@@ -62,7 +63,7 @@ var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 
 // withSecretReferences moves the secrets of the job into the set, and leaves references in their
 // place.
-func (j Job) withSecretReferences(set secret.Set, known []target.Setting) (Job, error) {
+func (j Job) withSecretReferences(set secret.Set, known []thirdparty.Setting) (Job, error) {
 	if !j.placeholderStore().Info().MayHaveSecrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}
@@ -95,22 +96,22 @@ func (j Job) withSecretReferences(set secret.Set, known []target.Setting) (Job, 
 
 // addTargetFileSecrets adds the secrets of a store's target file to the set.
 func addTargetFileSecrets(set secret.Set, store target.Store) error {
-	values, err := store.Secrets()
+	values, err := store.SecretValues()
 	if set.AddForMasking(values...); err != nil {
 		return engine.Invalidf("%s: %w", store.Name, err)
 	}
-	return set.Load(os.LookupEnv, slices.Collect(maps.Values(target.Defaults(store.Settings)))...)
+	return set.Load(os.LookupEnv, slices.Collect(maps.Values(thirdparty.DefaultSettings(store.Settings)))...)
 }
 
 // hasFixedChoices reports whether a setting selects from fixed options, which are not secret.
-func hasFixedChoices(known []target.Setting, name string) bool {
-	return slices.ContainsFunc(known, func(s target.Setting) bool {
+func hasFixedChoices(known []thirdparty.Setting, name string) bool {
+	return slices.ContainsFunc(known, func(s thirdparty.Setting) bool {
 		return s.Name == name && secret.IsEnumSetting(name, s.Values)
 	})
 }
 
 // settingsWithoutSecrets returns a store's settings without the secrets among their values.
-func settingsWithoutSecrets(known []target.Setting) []target.Setting {
+func settingsWithoutSecrets(known []thirdparty.Setting) []thirdparty.Setting {
 	all := slices.Clone(known)
 	for i, s := range all {
 		all[i].Values = secret.RedactValues(s.Name, s.Values)
@@ -125,7 +126,7 @@ func settingsWithoutSecrets(known []target.Setting) []target.Setting {
 // redactedSettings returns the settings as they are stored in the plan, without secrets. Secret
 // default values are added to the set, but need no variable, because the target file has them.
 func (p preparedJob) redactedSettings(real map[string]string) map[string]string {
-	stored := target.Defaults(settingsWithoutSecrets(p.store.Settings))
+	stored := thirdparty.DefaultSettings(settingsWithoutSecrets(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
 		if stored[name] != real[name] && !hasFixedChoices(p.store.Settings, name) {
 			p.Env.Secrets.ExtractFromSetting(name, real[name])

@@ -8,23 +8,29 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
 )
 
-func (j Job) shell(c harness.Cluster) target.Shell {
-	if shell, ok := c.(target.Shell); ok {
+func (j Job) shell(c harness.Cluster) engine.Shell {
+	if shell, ok := c.(engine.Shell); ok {
 		return shell
 	}
 	return localShell{j.Dir}
 }
 
-// withRunnableCommands returns the store without the commands that cannot run in this shell.
-// Commands from a target file were written for a container, and a built-in store's ready command
-// works only on nodes that the run started.
-func (j Job) withRunnableCommands(s target.Store, shell target.Shell) target.Store {
+// useShell gives the run its shell, and removes the store's commands that cannot run in it. Commands
+// from a target file were written for a container, and a built-in store's ready command works only
+// on nodes that the run started.
+func (p preparedJob) useShell(shell engine.Shell) {
+	p.Session.Shell = shell
+	s, isThirdParty := p.Env.Store.(thirdparty.Store)
+	if !isThirdParty {
+		return
+	}
+
+	j := p.job
 	_, local := shell.(localShell)
-	if j.Ready == "" && (local || j.Store == nil && !j.isFileTarget() && s.Pods != nil) {
+	if j.Ready == "" && (local || j.Store == nil && !j.isFileTarget() && p.store.Pods != nil) {
 		s.Ready = nil
 	}
 	if j.Quiescent == "" && local {
@@ -33,16 +39,16 @@ func (j Job) withRunnableCommands(s target.Store, shell target.Shell) target.Sto
 
 	switch {
 	case local:
-		s.Admin = target.Admin{Withheld: errors.New(
+		s.Admin = thirdparty.Admin{Withheld: errors.New(
 			"the harness cannot run commands on these nodes: use --attach with containers")}
 	case j.hasExternalNodes() && j.Nemesis == engine.AllNemeses && len(s.Admin.Hooks) > 0:
 		s.Admin.Withheld = errors.New("hooks may change data of nodes that the run did not start: name this nemesis")
 	}
-	return s
+	p.Env.Store = s
 }
 
 // checkRepairCanRun refuses a run whose repair command was written for a node that it cannot enter.
-func (p preparedJob) checkRepairCanRun(shell target.Shell) error {
+func (p preparedJob) checkRepairCanRun(shell engine.Shell) error {
 	terms := p.Session.Terms
 	if _, local := shell.(localShell); !local || terms.Repair != harness.RepairByOperator || p.Session.ChecksClient {
 		return nil

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/cluster/ssh"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // sshCluster returns the cluster that --ssh names, still without the commands of its store.
@@ -61,6 +62,6 @@ func Hosts(ctx context.Context, j Job) (_ harness.Cluster, store target.Store, e
 	if err != nil {
 		return nil, store, engine.Invalidf("%w", err)
 	}
-	c.SetServiceCommands(store.Services(target.Defaults(store.Settings)))
+	c.SetServiceCommands(store.Services(thirdparty.DefaultSettings(store.Settings)))
 	return c, store, nil
 }

@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/suite"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
@@ -36,8 +36,8 @@ func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 			m, began := newWriteLosingStore(), time.Now()
 			works := m.Store.Protocol
 			m.Store.Prepare = []string{"make tables"}
-			m.Store.Protocol = target.Clients(harness.Abilities{Can: harness.Functions()},
-				func(ctx context.Context, h target.Hello) (harness.Client, error) {
+			m.Store.Protocol = thirdparty.NewDriverProtocol(harness.Abilities{Can: harness.Functions()},
+				func(ctx context.Context, h thirdparty.Hello) (harness.Client, error) {
 					if time.Since(began) < c.until {
 						return nil, errors.New(c.says)
 					}

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/optional"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/together"
@@ -41,7 +42,7 @@ type Offer struct {
 	// Turns is set if kinds of fault can take turns in a run.
 	Turns  bool
 	Events map[string]string // of the target file
-	Known  target.Known      // likewise
+	Known  failure.Known     // likewise
 	// Repairs is set if the store's model lets replicas differ until they are repaired.
 	Repairs bool
 	// Exclusive is set if only one cluster can run at a time.
@@ -128,7 +129,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 		o.Build = p.storeImageID(ctx)
 		terms := p.Options.Workload.Terms
 		n := terms.Replication.N
-		if n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
+		if n > 2 && n == p.store.NodesMin && n < o.Nodes && len(terms.Zones) == 0 {
 			o.Smallest = n
 		}
 	}

@@ -26,6 +26,7 @@ import (
 	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // writeLosingStore is a fake third-party store. While node n2 is paused, it acknowledges writes
@@ -69,11 +70,11 @@ func (s *writeLosingStore) Close() error { return nil }
 // newWriteLosingStore returns such a store and its nodes.
 func newWriteLosingStore() launch.Env {
 	s := &writeLosingStore{nodes: fake.New(3), values: make(map[string]string)}
-	open := func(context.Context, target.Hello) (harness.Client, error) { return s, nil }
+	open := func(context.Context, thirdparty.Hello) (harness.Client, error) { return s, nil }
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put}}
-	return launch.Env{There: s.nodes, Store: &target.Store{
-		Name: "drowsy", Promise: harness.Linearizable, Least: 1, Protocol: target.Clients(able, open),
-	}}
+	return launch.Env{There: s.nodes, Store: &target.Store{Store: thirdparty.Store{
+		Name: "drowsy", Model: harness.Linearizable, NodesMin: 1, Protocol: thirdparty.NewDriverProtocol(able, open),
+	}}}
 }
 
 // isUsageError reports whether err is ErrConfig and contains the given text.

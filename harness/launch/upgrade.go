@@ -21,7 +21,7 @@ func (j Job) checkUpgrade(s target.Store) error {
 		return nil
 	case j.hasExternalNodes() || cmp.Or(j.Cluster, "docker") != "docker" || s.Pods == nil:
 		return engine.Invalidf("--upgrade-from needs nodes that the run starts with --cluster docker")
-	case !j.placeholderStore().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
+	case !j.placeholderStore().Info().FromSource && s.Pods.Options(engine.Session{}).Data == "":
 		return engine.Invalidf("--upgrade-from: an upgrade keeps only a node's data directory: "+
 			"name that of %s in the field data of its target file", s.Name)
 	case j.upgradesFromImage() || j.placeholderStore().Info().FromSource:

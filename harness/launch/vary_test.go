@@ -14,7 +14,6 @@ import (
 	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/suite"
-	"cartwheel/harness/target"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -22,7 +21,7 @@ import (
 func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 	const seeds = 200
 	seen := map[string]int{}
-	fresh, store := target.Own().Simulate(sim.Options{}, harness.StoreOptions{TombstoneInterval: 1})
+	fresh, store := reference.Simulate(sim.Options{}, harness.StoreOptions{TombstoneInterval: 1})
 	cluster, err := fresh()
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/reference/cartwheel"
 )
 
 // optionSeparator precedes each request option in a workload's name, as in "cart.r1.strict".
@@ -45,7 +44,7 @@ func (a requestOptions) applyTo(w harness.Workload) harness.Workload {
 
 // parseRequestOptions reads words such as "r1.w3.strict.blocking", in any order.
 func parseRequestOptions(words string) (a requestOptions, err error) {
-	copies := cartwheel.Replicas
+	copies := Replicas
 	for word := range strings.SplitSeq(words, optionSeparator) {
 		n, _ := strconv.Atoi(strings.TrimLeft(word, "rw")) // 0 if it is not a number
 		fits := 1 <= n && n <= copies
@@ -83,7 +82,7 @@ func randomRequestOptions(r *rand.Rand, w harness.Workload) requestOptions {
 	if w.Read.R == 0 || r.IntN(3) == 0 {
 		return requestOptions{}
 	}
-	copies := cartwheel.Replicas
+	copies := Replicas
 	a := requestOptions{r: 1 + r.IntN(copies), w: 1 + r.IntN(copies)}
 	if w.Read.Strict {
 		a.w = max(a.w, copies+1-a.r)

@@ -13,7 +13,7 @@ import (
 // stores do, and adds the reference store's claims about those copies. This applies only to
 // workloads that keep siblings and have the checker "copies". A simulation needs no samples,
 // because its monitor sees every write to a disk.
-func (s Store) withReplicaSampling(w harness.Workload, t engine.Test) harness.Workload {
+func withReplicaSampling(w harness.Workload, t engine.Test) harness.Workload {
 	comparesCopies := func(c harness.Checker) bool { return c.Name() == "copies" }
 	if harness.Simulated(t.Cluster) || w.Control || strings.Contains(w.Name, "lww") ||
 		!slices.ContainsFunc(w.Checkers, comparesCopies) {
@@ -22,7 +22,7 @@ func (s Store) withReplicaSampling(w harness.Workload, t engine.Test) harness.Wo
 	w.CrashReads = true
 	w.Terms.Contexts, w.Terms.Collects = true, true // attached nodes may collect tombstones
 	w.Terms.Replication = harness.Replication{
-		N: cmp.Or(w.Store.Replicas, s.Replicas), W: w.Write.W, Sloppy: !w.Write.Strict,
+		N: cmp.Or(w.Store.Replicas, Replicas), W: w.Write.W, Sloppy: !w.Write.Strict,
 	}
 	w.Terms.DurableReplicas = w.Write.DW == 0 && cmp.Or(w.Write.Durability, "all") == "all"
 	return w

@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/reference/cartwheel"
 	"cartwheel/harness/runner"
 	"cartwheel/workloads/together"
 )
@@ -23,22 +22,21 @@ const DefaultWorkload = "cart"
 // quorums of two.
 const ReplicasMin = 2
 
-// A Store is the reference store, or a variant of it that a program has made.
-type Store struct {
-	Name                      string
-	Nodes, NodesMin, Replicas int // see [engine.StoreInfo]
-	Target                    func(engine.Session) harness.Target
-}
+// DefaultNodes is the default size of a cluster.
+const DefaultNodes = 5
+
+// Store is the reference store as an [engine.Store].
+type Store struct{}
 
 // Info describes the store.
-func (s Store) Info() engine.StoreInfo {
+func (Store) Info() engine.StoreInfo {
 	return engine.StoreInfo{
 		ScriptWorkloads: []string{ScenarioWorkload},
-		Name:            s.Name,
+		Name:            harness.ReferenceStoreName,
 		Workload:        DefaultWorkload,
-		Nodes:           s.Nodes,
-		NodesMin:        s.NodesMin,
-		Replicas:        s.Replicas,
+		Nodes:           DefaultNodes,
+		NodesMin:        Replicas,
+		Replicas:        Replicas,
 		Workloads:       PassingWorkloadNames,
 		Recovery:        runner.Reported,
 		CanSimulate:     true,
@@ -57,9 +55,9 @@ func (Store) WorkloadForStoredRun(workload string, _ harness.Plan) (harness.Work
 }
 
 // Connect returns the target of one run.
-func (s Store) Connect(r engine.Session) harness.Target { return s.Target(r) }
+func (Store) Connect(r engine.Session) harness.Target { return NewTarget().On(r.Store) }
 
-// Settings of requests and of the search. The settings of nodes and clients are in [cartwheel.Set].
+// Settings of requests and of the search. The settings of nodes and clients are in [ApplySetting].
 const (
 	ReadQuorum  = "read-quorum"
 	WriteQuorum = "write-quorum"
@@ -78,17 +76,17 @@ const (
 )
 
 // Workload returns a test's workload with its settings.
-func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string) (harness.Workload, error) {
+func (Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string) (harness.Workload, error) {
 	w, lookupErr := Workload(t.Workload)
 	var p engine.Problems
 	keptTombstones := w.Store.TombstoneInterval == 0
-	a, varied := s.applySettings(t.Settings, &w.Store, &p)
+	a, varied := applySettings(t.Settings, &w.Store, &p)
 	if keptTombstones && w.Store.TombstoneInterval > 0 && w.IfCollected != nil {
 		w.Checkers = w.IfCollected
 	}
 
 	p.Require(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
-		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
+		"it guarantees, see docs/store/GUARANTEES.md", harness.ReferenceStoreName)
 	p.Require(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
 		"--atomic-conditions, --availability and --durable-replicas are for third-party stores")
 	p.Require(t.Zones == "", "--zones is for third-party stores")
@@ -97,7 +95,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	p.Require(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
-	if n := w.Store.Replicas; n != 0 && n != s.Replicas {
+	if n := w.Store.Replicas; n != 0 && n != Replicas {
 		p.Require(n >= ReplicasMin && n <= t.Nodes, "replicas %d: must be from %d to the %d nodes", n, ReplicasMin, t.Nodes)
 		p.Require(w.Read.R > 0 && !varied && w.Store.Release == "" && !w.Store.Grown,
 			"replicas %d: needs a single workload with fixed quorums, and none of vary, release and grown", n)
@@ -121,17 +119,18 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	}
 
 	w.Terms.Pace = t.Pace
-	return s.withReplicaSampling(a.applyTo(w), t), nil
+	return withReplicaSampling(a.applyTo(w), t), nil
 }
 
 // applySettings parses settings. It stores node settings in o, and returns the request options and
 // the value of Vary.
-func (s Store) applySettings(
+func applySettings(
 	settings []string, o *harness.StoreOptions, p *engine.Problems,
 ) (a requestOptions, varied bool) {
+	replicaCount := Replicas
 	for _, setting := range settings { // the quorums depend on it, wherever it stands
-		if value, ok := strings.CutPrefix(setting, "replicas="); ok && cartwheel.Set(o, "replicas", value) == nil {
-			s.Replicas = cmp.Or(o.Replicas, s.Replicas)
+		if value, ok := strings.CutPrefix(setting, "replicas="); ok && ApplySetting(o, "replicas", value) == nil {
+			replicaCount = cmp.Or(o.Replicas, replicaCount)
 		}
 	}
 
@@ -139,8 +138,8 @@ func (s Store) applySettings(
 		name, value, ok := strings.Cut(setting, "=")
 		replicas := func() int {
 			n, _ := strconv.Atoi(value)
-			p.Require(n >= 1 && n <= s.Replicas, "%s %s: must be from 1 to the %d replicas of a key",
-				strings.ReplaceAll(name, "-", " "), value, s.Replicas)
+			p.Require(n >= 1 && n <= replicaCount, "%s %s: must be from 1 to the %d replicas of a key",
+				strings.ReplaceAll(name, "-", " "), value, replicaCount)
 			return n
 		}
 
@@ -167,7 +166,7 @@ func (s Store) applySettings(
 		case name == Vary:
 			varied = oneOf("true", "false") == "true"
 		default:
-			err := cartwheel.Set(o, name, value)
+			err := ApplySetting(o, name, value)
 			p.Require(err == nil, "%w", err)
 		}
 	}
@@ -194,5 +193,5 @@ func SettingsFromPlan(p harness.Plan) (settings []string, err error) {
 		map[bool]string{true: "strict", false: "sloppy"}[p.Write.Strict])
 	add(w.Read.Repair != p.Read.Repair, Repair, p.Read.Repair)
 	add(w.Write.Durability != p.Write.Durability, Durability, p.Write.Durability)
-	return append(settings, cartwheel.Changed(w.Store, p.Store)...), nil
+	return append(settings, ChangedSettings(w.Store, p.Store)...), nil
 }

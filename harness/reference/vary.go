@@ -10,7 +10,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/reference/cartwheel"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/together"
@@ -51,7 +50,7 @@ func RandomNemeses(seed uint64, workload string) string {
 func NemesesForClusterSize(list string, nodes int) string {
 	var left []string
 	for name, faults := range engine.ParseNemesisList(list) {
-		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
+		if name == nemesis.PartitionKind && faults != nil && nodes <= Replicas {
 			// every node owns every key, so owners cannot be separated from other nodes
 			faults = slices.DeleteFunc(faults, func(f string) bool { return f == harness.PreferenceList })
 			if len(faults) == 0 {
@@ -183,7 +182,7 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 	draw(o.Durability != "", func() { o.Durability = "one" })
 	draw(o.TransferRate > 0, func() { o.TransferRate = copies })
 	draw(o.Upgrading, func() { o.Upgrading = true })
-	releases := cartwheel.Releases()
+	releases := Releases()
 	release, upgrades := releases[r.IntN(len(releases))], r.IntN(3) == 0
 
 	// When a cluster starts from the disks of an earlier release, one node starts without data.
@@ -195,7 +194,7 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 
 	// Only raise the default R or W, so that quorums still overlap.
 	raised := []*int{&o.R, &o.W, new(int)}[r.IntN(3)]
-	draw(o.R+o.W > 0, func() { *raised = cartwheel.Replicas })
+	draw(o.R+o.W > 0, func() { *raised = Replicas })
 	grows := r.IntN(3) == 0
 	draw(o.Grown || o.Release != "" || o.NoAntiEntropy || !grows, func() { o.Grown = true })
 	batchBytes := 1 << r.IntN(12)

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"cartwheel/harness"
-	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference"
 )
 
 // A keyUsage is the most that a key can hold, which it does if no write has superseded another.
@@ -18,15 +18,15 @@ func (s *Session) applyLimits(op harness.Op) harness.Op {
 	if p.ThirdParty() {
 		return op
 	}
-	if len(op.Key) > cartwheel.KeyBytesMax { // the final reads would fail too
-		s.Refusef("a key of the reference store has at most %d bytes, not %d", cartwheel.KeyBytesMax, len(op.Key))
+	if len(op.Key) > reference.KeyBytesMax { // the final reads would fail too
+		s.Refusef("a key of the reference store has at most %d bytes, not %d", reference.KeyBytesMax, len(op.Key))
 	}
 	if !op.Changes() {
 		return op
 	}
 
 	size := max(len(op.Value), p.Terms.Traffic.ValueBytes)
-	if size > cartwheel.ValueBytesMax || s.mayOverfill(op.Key, size) {
+	if size > reference.ValueBytesMax || s.mayOverfill(op.Key, size) {
 		request := *cmp.Or(op.Request, &harness.Request{Read: p.Read, Write: p.Write})
 		request.MayBeFull = true
 		op.Request = &request
@@ -37,9 +37,9 @@ func (s *Session) applyLimits(op harness.Op) harness.Op {
 // refuseOversizedValue ends a script that would wait for the store to accept a value that it never
 // does. Each attempt would add the value to the history.
 func (s *Session) refuseOversizedValue(value string) {
-	if len(value) >= cartwheel.ValueBytesMax && !s.driver.Plan().ThirdParty() {
+	if len(value) >= reference.ValueBytesMax && !s.driver.Plan().ThirdParty() {
 		s.Refusef("a value of the reference store, with its number, has at most %d bytes: "+
-			"use TryPut to test the refusal", cartwheel.ValueBytesMax)
+			"use TryPut to test the refusal", reference.ValueBytesMax)
 	}
 }
 
@@ -49,5 +49,5 @@ func (s *Session) mayOverfill(key string, bytes int) bool {
 	defer s.mu.Unlock()
 	usage := keyUsage{s.usage[key].siblings + 1, s.usage[key].bytes + bytes}
 	s.usage[key] = usage
-	return usage.siblings > cartwheel.SiblingsMax || usage.bytes > cartwheel.ObjectBytesMax
+	return usage.siblings > reference.SiblingsMax || usage.bytes > reference.ObjectBytesMax
 }

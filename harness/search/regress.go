@@ -20,6 +20,7 @@ import (
 	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/plaintext"
 )
@@ -136,7 +137,7 @@ func (r RegressionRunner) caseFromStoredRun(dir, anomaly string) (c repro.Case, 
 // because the runs will report that error.
 func (r RegressionRunner) knownFailures(t engine.Test) (all failure.Known) {
 	if store, err := target.Named(t.Target); err == nil && store.Known != nil {
-		settings := target.Defaults(store.Settings)
+		settings := thirdparty.DefaultSettings(store.Settings)
 		for _, setting := range t.Settings {
 			name, value, _ := strings.Cut(setting, "=")
 			settings[name] = value

@@ -8,11 +8,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/target/thirdparty"
 )
-
-// Admin holds a store's administrative commands, which faults use: Leader, Hooks and Membership.
-type Admin = thirdparty.Admin
 
 // CommandFaults lists the nemeses that the store's administrative commands make possible.
 func (s Store) CommandFaults() (faults []string) {
@@ -49,7 +47,7 @@ type membershipSpec struct {
 
 // containerOptions returns the container options of the store's nodes, including nodes that join
 // later.
-func (f *targetFile) containerOptions(r Run) docker.Options {
+func (f *targetFile) containerOptions(r engine.Session) docker.Options {
 	o := f.containerOptionsWith(newNodeTemplateData, r)
 	if len(f.Membership.Members) > 0 {
 		joining := f.containerOptionsWith(joiningTemplateData, r)
@@ -70,8 +68,8 @@ func membershipCommand(words []string) thirdparty.Command {
 }
 
 // adminCommands returns the administrative commands of a valid file.
-func (f *targetFile) adminCommands() Admin {
-	a := Admin{Leader: templateCommand(f.Leader), Hooks: make(map[string]thirdparty.Hook)}
+func (f *targetFile) adminCommands() thirdparty.Admin {
+	a := thirdparty.Admin{Leader: templateCommand(f.Leader), Hooks: make(map[string]thirdparty.Hook)}
 	m := f.Membership
 	if len(m.Settled) == 0 {
 		m.Settled = f.Quiescent

@@ -21,7 +21,7 @@ type describedProtocol struct {
 var _ thirdparty.DescribedProtocol = describedProtocol{}
 
 // parseAPI returns the protocol of a file with the field api.
-func (f *targetFile) parseAPI(dir string) (Protocol, error) {
+func (f *targetFile) parseAPI(dir string) (thirdparty.Protocol, error) {
 	credentials := []string{login.User, login.Password, login.Token}
 	api, err := apiclient.Parse(f.API, apiclient.Options{
 		Protocol: f.Protocol, Dir: dir, Settings: slices.AppendSeq(credentials, maps.Keys(f.Settings)),
@@ -31,12 +31,14 @@ func (f *targetFile) parseAPI(dir string) (Protocol, error) {
 		return nil, err
 	}
 
-	open := func(h Hello, l login.Login) (harness.Client, error) { return api.Open(h.Address, l, h.Settings), nil }
+	open := func(h thirdparty.Hello, l login.Login) (harness.Client, error) {
+		return api.Open(h.Address, l, h.Settings), nil
+	}
 	return describedProtocol{newSecurableProtocol(api.Abilities(), open, credentials...), api}, nil
 }
 
 // Initialize makes sure that the description recognizes a missing key.
-func (p describedProtocol) Initialize(ctx context.Context, h Hello) error {
+func (p describedProtocol) Initialize(ctx context.Context, h thirdparty.Hello) error {
 	c, err := p.openClient(ctx, h)
 	if err != nil {
 		return err
@@ -49,7 +51,7 @@ func (p describedProtocol) Warnings() []error { return p.api.Warnings() }
 
 // LearnUsualAnswers implements [thirdparty.DescribedProtocol].
 func (p describedProtocol) LearnUsualAnswers(
-	ctx context.Context, keyPrefix string, valueEndings []string, nodes []Hello,
+	ctx context.Context, keyPrefix string, valueEndings []string, nodes []thirdparty.Hello,
 ) error {
 	var openers []func() (*apiclient.Client, error)
 	for _, h := range nodes {
@@ -58,7 +60,7 @@ func (p describedProtocol) LearnUsualAnswers(
 	return p.api.LearnUsualAnswers(ctx, keyPrefix, valueEndings, openers)
 }
 
-func (p describedProtocol) openClient(ctx context.Context, h Hello) (*apiclient.Client, error) {
+func (p describedProtocol) openClient(ctx context.Context, h thirdparty.Hello) (*apiclient.Client, error) {
 	c, err := p.Open(ctx, h)
 	if err != nil {
 		return nil, err

@@ -7,14 +7,16 @@ import (
 	"os"
 	"path"
 	"strings"
+
+	"cartwheel/harness"
 )
 
 //go:embed builtin/*.yaml
 var builtinFiles embed.FS
 
-// Builtin lists the built-in stores, starting with [Own].
+// Builtin lists the built-in third-party stores.
 func Builtin() ([]Store, error) {
-	all := []Store{Own()}
+	var all []Store
 	entries, err := builtinFiles.ReadDir("builtin")
 	if err != nil {
 		return nil, err
@@ -37,7 +39,7 @@ func Builtin() ([]Store, error) {
 // IsBuiltin reports whether a name, without a version, is that of a built-in store.
 func IsBuiltin(name string) bool {
 	_, err := fs.Stat(builtinFiles, "builtin/"+name+".yaml")
-	return err == nil || name == OwnName
+	return err == nil || name == harness.ReferenceStoreName
 }
 
 // Split divides "etcd:3.5" into the store's name or file, and its version, which may be empty. The
@@ -53,16 +55,16 @@ func Split(name string) (store, version string) {
 	return name[:i], name[i+1:]
 }
 
-// Named returns a built-in store, or the store that a file describes. A name with a slash or a dot
+// Named returns a built-in third-party store, or the store that a file describes. A name with a slash or a dot
 // is taken for a file. A version may follow after a colon: a tag of the store's image, or a version
 // of its Go module.
 func Named(name string) (Store, error) {
-	if name == OwnName { // searches call this for every run, so it reads no files
-		return Own(), nil
+	if name == harness.ReferenceStoreName {
+		return Store{}, fmt.Errorf("%s is the reference store, which has no target file", name)
 	}
 
 	name, version := Split(name)
-	if name == OwnName {
+	if name == harness.ReferenceStoreName {
 		return Store{}, fmt.Errorf(`only "cartwheel compare" builds %s:%s; here use --image`, name, version)
 	}
 	if data, err := builtinFiles.ReadFile("builtin/" + name + ".yaml"); err == nil {
@@ -77,9 +79,9 @@ func Named(name string) (Store, error) {
 		return Store{}, err
 	}
 
-	known := make([]string, len(all))
-	for i, s := range all {
-		known[i] = s.Name
+	known := []string{harness.ReferenceStoreName}
+	for _, s := range all {
+		known = append(known, s.Name)
 	}
 
 	return Store{}, fmt.Errorf(

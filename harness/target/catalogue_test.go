@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestBuiltinStoresStateVersionsAndTimes(t *testing.T) {
@@ -17,13 +19,13 @@ func TestBuiltinStoresStateVersionsAndTimes(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, s := range all[1:] {
-		if s.Tried == "" || s.Pace == nil {
+	for _, s := range all {
+		if s.Tried == "" || s.TimeLimits == nil {
 			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)
 		}
 
-		for _, settings := range [][]Setting{s.Settings, s.Attached().Settings} {
-			if _, err := s.Pace(Defaults(settings)); err != nil {
+		for _, settings := range [][]thirdparty.Setting{s.Settings, s.Attached().Settings} {
+			if _, err := s.TimeLimits(thirdparty.DefaultSettings(settings)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -61,7 +63,7 @@ func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 		"Nodes [riak@a] are currently down.\nNo transfers active":  false,
 		"Transfers failed, see log for details\nActive Transfers:": false,
 	} {
-		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent...)
+		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent("n1", oneNode, nil)...)
 		if (err == nil) != want {
 			t.Errorf("%q: got %q, %v; want success: %t", text, out, err, want)
 		}
@@ -86,7 +88,7 @@ func TestScriptsOfOfficialImagesParse(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1", "n2": "192.0.2.2:1"}
 	for _, name := range []string{"alternator", "cassandra", "riak", "scylladb"} {
 		s := builtinStore(t, name)
-		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: Defaults(s.Settings)}})
+		o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: thirdparty.DefaultSettings(s.Settings)}})
 		for _, words := range [][]string{
 			o.Command("n1", members), o.Command("n2", members), o.Custom.Once[0]("n1", members),
 		} {
@@ -109,7 +111,7 @@ func TestRecipesSyncEachWrite(t *testing.T) {
 		"scylladb":  "--commitlog-sync=batch", "alternator": "--commitlog-sync=batch",
 	} {
 		s := builtinStore(t, name)
-		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: Defaults(s.Settings)}})
+		o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: thirdparty.DefaultSettings(s.Settings)}})
 		got := fmt.Sprint(o.Command("n1", members), o.Custom.Files("n1", members))
 		if !strings.Contains(got, want) {
 			t.Errorf("%s lacks %q: %s", name, want, got)
@@ -120,15 +122,15 @@ func TestRecipesSyncEachWrite(t *testing.T) {
 func TestOnlyRiaksOwnImageGoesWithoutTheFeaturesOfRiak3(t *testing.T) {
 	members := map[harness.NodeID]string{"n1": "192.0.2.1:1"}
 	s := builtinStore(t, "riak")
-	settings := Defaults(s.InOwnImage().Settings)
+	settings := thirdparty.DefaultSettings(s.InOwnImage().Settings)
 	for _, three := range []bool{false, true} {
-		o := s.Pods.Options(Run{Terms: harness.Terms{Settings: settings}})
+		o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: settings}})
 		got := fmt.Sprint(o.Command("n1", members), o.Custom.Once[0]("n1", members))
 		for _, feature := range []string{"riak eval", `"sync_on_write":"all"`} {
 			if strings.Contains(got, feature) != three {
 				t.Errorf("with %v, want %s: %t; got %s", settings, feature, three, got)
 			}
 		}
-		settings = Defaults(s.Settings)
+		settings = thirdparty.DefaultSettings(s.Settings)
 	}
 }

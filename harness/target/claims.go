@@ -31,7 +31,7 @@ type (
 )
 
 // claims returns the store's guarantees with these settings.
-func (f *targetFile) claims(settings map[string]string) (Claims, error) {
+func (f *targetFile) claims(settings map[string]string) (thirdparty.Claims, error) {
 	c, problems := f.parseClaims(settings)
 	if len(problems) > 0 {
 		return c, fmt.Errorf("%s: %s", problems[0].field, problems[0].message)
@@ -41,13 +41,13 @@ func (f *targetFile) claims(settings map[string]string) (Claims, error) {
 
 // checkClaims checks the claims under the default settings. A run checks them under its own.
 func (f *targetFile) checkClaims(all *fieldProblems) {
-	_, problems := f.parseClaims(Defaults(f.settings()))
+	_, problems := f.parseClaims(thirdparty.DefaultSettings(f.settings()))
 	*all = append(*all, problems...)
-	_, err := f.knownFailures(Defaults(f.settings()))
+	_, err := f.knownFailures(thirdparty.DefaultSettings(f.settings()))
 	all.require(err == nil, "known", "%v", err)
 }
 
-func (f *targetFile) parseClaims(settings map[string]string) (Claims, fieldProblems) {
+func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims, fieldProblems) {
 	p := claimParser{settings: settings}
 	model := p.parseModel("promises", f.Promises)
 	r := harness.Replication{
@@ -59,7 +59,7 @@ func (f *targetFile) parseClaims(settings map[string]string) (Claims, fieldProbl
 		WPerZone:  p.parseCount("replication.w-per-zone", f.Replication.WPerZone),
 	}
 
-	c := Claims{
+	c := thirdparty.Claims{
 		Availability:     p.renderText("availability", f.Availability),
 		DurableReplicas:  p.parseBool("durable-replicas", f.DurableReplicas),
 		LocalQuorum:      p.parseBool("local-quorum", f.LocalQuorum),

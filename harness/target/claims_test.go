@@ -4,19 +4,21 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestClaimsFollowSettings(t *testing.T) {
 	s, err := Named("cassandra")
-	if err != nil || s.Promise != "linearizable" {
-		t.Fatalf("got %q, %v; want linearizable", s.Promise, err)
+	if err != nil || s.Model != "linearizable" {
+		t.Fatalf("got %q, %v; want linearizable", s.Model, err)
 	}
 
 	for level, want := range map[string]string{
 		"serial": "linearizable 2 quorum", "quorum": "quorum 2 quorum", "all": "quorum 3 quorum",
 		"one": "eventual 1 eventual",
 	} {
-		settings := Defaults(s.Settings)
+		settings := thirdparty.DefaultSettings(s.Settings)
 		settings["level"] = level
 		c, err := s.Claims(settings)
 		if got := fmt.Sprintf("%s %d %s", c.Model, c.Replication.W, c.Listings.Promise); got != want {

@@ -7,39 +7,42 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/target/thirdparty"
 )
 
-// WithCommands returns a copy of the store with new [Store.Ready] and [Store.Quiescent] commands.
+// WithCommands returns a copy of the store with new Ready and Quiescent commands.
 // Each is split as in a shell and may contain templates. An empty one keeps the store's command.
 func (s Store) WithCommands(ready, quiescent string) (Store, error) {
-	parse := func(name, line string, into *[]string) error {
+	parse := func(name, line string, into *thirdparty.Command) ([]string, error) {
 		if line == "" {
-			return nil
+			return nil, nil
 		}
 		words, err := s.parseCommand(line)
-		if *into = words; err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
 		}
-		return nil
+		*into = templateCommand(words)
+		return words, nil
 	}
 
-	err := errors.Join(parse("ready", ready, &s.Ready), parse("quiescent", quiescent, &s.Quiescent))
+	readyWords, readyErr := parse("ready", ready, &s.Ready)
+	_, quiescentErr := parse("quiescent", quiescent, &s.Quiescent)
 	if ready != "" && s.Pods != nil {
 		pods, options := *s.Pods, s.Pods.Options
-		pods.Options = func(r Run) docker.Options {
+		pods.Options = func(r engine.Session) docker.Options {
 			o, settings := options(r), thirdparty.TemplateSettings(r.Terms)
 			if o.Custom != nil {
-				o.Custom.Ready = templateDataFunc(newNodeTemplateData).commandRenderer(s.Ready, settings)
+				o.Custom.Ready = templateDataFunc(newNodeTemplateData).commandRenderer(readyWords, settings)
 				if j := o.Custom.Joining; j != nil {
-					j.Custom.Ready = templateDataFunc(joiningTemplateData).commandRenderer(s.Ready, settings)
+					j.Custom.Ready = templateDataFunc(joiningTemplateData).commandRenderer(readyWords, settings)
 				}
 			}
 			return o
 		}
 		s.Pods = &pods
 	}
-	return s, err
+	return s, errors.Join(readyErr, quiescentErr)
 }
 
 // parseCommand splits a command as a shell does, and checks its templates.
@@ -51,6 +54,16 @@ func (s Store) parseCommand(line string) ([]string, error) {
 		}
 	}
 	return words, err
+}
+
+// templateCommand returns a command whose templates are filled for each node, or nil for no words.
+func templateCommand(words []string) thirdparty.Command {
+	if len(words) == 0 {
+		return nil
+	}
+	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) []string {
+		return newNodeTemplateData(n, members, settings).renderAll(words...)
+	}
 }
 
 // commandRenderer returns the function that fills the templates of a command for a node.

@@ -7,6 +7,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // scriptedShell is a shell that answers commands from a table. Other commands succeed.
@@ -22,11 +24,11 @@ func (s scriptedShell) Exec(_ context.Context, _ harness.NodeID, command []strin
 
 func TestReadyAndQuiescentCommands(t *testing.T) {
 	c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1"})
-	for name, protocol := range map[string]Protocol{
+	for name, protocol := range map[string]thirdparty.Protocol{
 		"leaderless": builtinProtocols()["riak"], "with a leader": builtinProtocols()["etcd"],
 	} {
-		s := Store{Protocol: protocol}
-		if _, ok := s.Target(Run{Shell: scriptedShell{}}).(harness.Quiescer); ok {
+		s := Store{Store: thirdparty.Store{Protocol: protocol}}
+		if _, ok := s.Connect(engine.Session{Shell: scriptedShell{}}).(harness.Quiescer); ok {
 			t.Errorf("%s: a store without the command is a Quiescer", name)
 		}
 
@@ -43,7 +45,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 				"transfers b": {"not found", 127},
 			},
 		} {
-			got, err := s.Target(Run{Shell: shell}).(harness.Quiescer).Quiet(t.Context(), c, nil)
+			got, err := s.Connect(engine.Session{Shell: shell}).(harness.Quiescer).Quiet(t.Context(), c, nil)
 			if err != nil {
 				got = err.Error()
 			}
@@ -52,7 +54,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 			}
 		}
 
-		reached := s.Target(Run{Shell: scriptedShell{"ping n2": {"joining", 1}}})
+		reached := s.Connect(engine.Session{Shell: scriptedShell{"ping n2": {"joining", 1}}})
 		if _, roles := reached.(harness.RoleFinder); roles != (name == "with a leader") {
 			t.Errorf("%s: has roles: %v; want roles only with a leader", name, roles)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 )
 
 const minimal = "name: shop\nimage: shop:1\nport: 7700\nprotocol: redis\n"
@@ -35,7 +36,7 @@ func TestComposeSpellingsOfTheEnvironment(t *testing.T) {
 		s, err := parseTargetFile("f.yaml", "/", "", []byte(minimal+text))
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
-		} else if got := s.Pods.Options(Run{}).Custom.Env("n1", oneNode); strings.Join(got, "|") != want {
+		} else if got := s.Pods.Options(engine.Session{}).Custom.Env("n1", oneNode); strings.Join(got, "|") != want {
 			t.Errorf("%s: got %q, want %s", text, got, want)
 		}
 	}
@@ -56,11 +57,12 @@ command: `+empty+"\nentrypoint: "+empty))
 			t.Fatal(err)
 		}
 
-		o := s.Pods.Options(Run{})
-		pace, _ := s.Pace(nil)
-		got := fmt.Sprintf("%d %s %q %#v", s.Port, o.Custom.User, s.Ready, o.Custom.Entrypoint("n1", oneNode))
+		o := s.Pods.Options(engine.Session{})
+		pace, _ := s.TimeLimits(nil)
+		got := fmt.Sprintf("%d %s %q %#v", s.Port, o.Custom.User, s.Ready("n1", oneNode, nil),
+			o.Custom.Entrypoint("n1", oneNode))
 		if want := `7700 1000:1000 ["/bin/sh" "-c" "ping || exit 1"] []string{}`; got != want ||
-			pace != (Pace{Startup: 90 * time.Second, Tombstones: 229 * time.Hour}) {
+			pace != (harness.TimeLimits{Startup: 90 * time.Second, Tombstones: 229 * time.Hour}) {
 			t.Errorf("got %s and %+v, want %s", got, pace, want)
 		}
 	}
@@ -99,19 +101,19 @@ prepare: ["curl -u me:twelve db"]
 `
 
 	s, err := parseTargetFile("f.yaml", "/", "", []byte(text))
-	if _, unset := s.Secrets(); err != nil || !strings.Contains(fmt.Sprint(unset), "export CARTWHEEL_SECRET_SEED=") {
+	if _, unset := s.SecretValues(); err != nil || !strings.Contains(fmt.Sprint(unset), "export CARTWHEEL_SECRET_SEED=") {
 		t.Fatalf("without the variable: %v, %v", err, unset)
 	}
 
 	t.Setenv("CARTWHEEL_SECRET_SEED", "{{seed}}")
 	s, _ = parseTargetFile("f.yaml", "/", "", []byte(text))
-	got, err := s.Secrets()
+	got, err := s.SecretValues()
 	slices.Sort(got)
 	const want = "eight|eleven|five|four|nine|one 1|seven|six|ten|three|twelve|two|{{seed}}"
 	if strings.Join(got, "|") != want || err != nil || s.Prepare[0] != "curl -u me:*** db" {
 		t.Errorf("got %q and %q, %v; want %q and a masked password", got, s.Prepare, err, want)
 	}
-	if env := s.Pods.Options(Run{}).Custom.Env("n1", oneNode); env[2] != "SEED={{seed}}" {
+	if env := s.Pods.Options(engine.Session{}).Custom.Env("n1", oneNode); env[2] != "SEED={{seed}}" {
 		t.Errorf("got %q, want SEED={{seed}} third", env)
 	}
 

@@ -3,6 +3,8 @@ package target
 import (
 	"path/filepath"
 	"testing"
+
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
@@ -25,8 +27,8 @@ func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		claims, err := s.Claims(Defaults(s.Settings))
-		got, name := [2]string{string(s.Promise), claims.Availability}, filepath.Base(file)
+		claims, err := s.Claims(thirdparty.DefaultSettings(s.Settings))
+		got, name := [2]string{string(s.Model), claims.Availability}, filepath.Base(file)
 		if err != nil || got != want[name] {
 			t.Errorf("%s states %v, want %v: %v", name, got, want[name], err)
 		}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"cartwheel/harness/target/thirdparty"
 )
 
 // checkClient validates the fields that say how clients talk to the store.
@@ -30,7 +32,7 @@ func (f *targetFile) checkClient(all *fieldProblems) {
 }
 
 // clientProtocol returns how the clients of a valid file talk to the store.
-func (f *targetFile) clientProtocol(dir string) (Protocol, error) {
+func (f *targetFile) clientProtocol(dir string) (thirdparty.Protocol, error) {
 	switch {
 	case f.API != nil:
 		return f.parseAPI(dir)
@@ -41,5 +43,5 @@ func (f *targetFile) clientProtocol(dir string) (Protocol, error) {
 	for i, word := range f.Client {
 		f.Client[i] = resolveSecrets(word)
 	}
-	return Program(f.Client, dir), nil
+	return thirdparty.NewProgramProtocol(f.Client, dir), nil
 }

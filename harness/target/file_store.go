@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/target/thirdparty"
 )
 
@@ -19,10 +20,10 @@ const defaultNodes = 3
 const timeLimitMax = time.Hour
 
 // settings lists the settings in the file, sorted by name.
-func (f *targetFile) settings() []Setting {
-	var all []Setting
+func (f *targetFile) settings() []thirdparty.Setting {
+	var all []thirdparty.Setting
 	for _, name := range slices.Sorted(maps.Keys(f.Settings)) {
-		all = append(all, Setting{
+		all = append(all, thirdparty.Setting{
 			Name: name, Values: f.Settings[name], Doc: f.Meanings[name], Attached: f.Attached[name],
 			OwnImage: f.OwnImage[name],
 		})
@@ -37,35 +38,37 @@ func modelNamed(name string) harness.ConsistencyModel {
 }
 
 // toStore returns the store that a valid file describes. An empty version means the file's own.
-func (f *targetFile) toStore(dir, version string, protocol Protocol) (Store, error) {
+func (f *targetFile) toStore(dir, version string, protocol thirdparty.Protocol) (Store, error) {
 	s := Store{
-		Name:      f.Name,
+		Store: thirdparty.Store{
+			Name:      f.Name,
+			Model:     modelNamed(f.Promises),
+			Nodes:     f.Nodes,
+			NodesMin:  max(1, f.Least),
+			Protocol:  protocol,
+			Functions: f.Functions,
+			Settings:  f.settings(),
+			Claims:    f.claims,
+			Crashes:   f.Crashes,
+			Ready:     templateCommand(f.Ready),
+			Quiescent: templateCommand(f.Quiescent),
+			Admin:     f.adminCommands(),
+		},
 		Doc:       f.About,
-		Promise:   modelNamed(f.Promises),
-		Nodes:     f.Nodes,
-		Least:     max(1, f.Least),
 		Port:      f.Port,
-		Settings:  f.settings(),
 		Tried:     f.Tried,
 		Untried:   f.Untried,
 		Damage:    f.Damage.options(),
 		SSH:       f.SSH.commands(),
 		Published: f.Published,
-		Crashes:   f.Crashes,
 		Prepare:   f.Prepare,
-		Ready:     f.Ready,
-		Quiescent: f.Quiescent,
-		Repair:    f.Repair,
-		Admin:     f.adminCommands(),
-		Claims:    f.claims,
 		Known:     f.knownFailures,
 		Roles:     f.Roles,
-		Protocol:  protocol,
-		Functions: f.Functions,
 	}
+	s.setRepair(f.Repair)
 
-	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
-		s.Promise = c.Model
+	if c, _ := f.claims(thirdparty.DefaultSettings(s.Settings)); c.Model != "" { // the file is valid
+		s.Model = c.Model
 	}
 
 	s.Crashes.Events = f.Events
@@ -78,7 +81,7 @@ func (f *targetFile) toStore(dir, version string, protocol Protocol) (Store, err
 		s.Nodes = defaultNodes
 	}
 	if f.Startup+f.Timeout+f.Notice+f.Settle+f.Tombstones != "" {
-		s.Pace = f.timeLimits
+		s.TimeLimits = f.timeLimits
 	}
 
 	if len(f.Client) == 0 {
@@ -110,7 +113,7 @@ type durationField struct {
 	value      *time.Duration
 }
 
-func (f *targetFile) durationFields(p *Pace) []durationField {
+func (f *targetFile) durationFields(p *harness.TimeLimits) []durationField {
 	return []durationField{
 		{"startup", f.Startup, &p.Startup},
 		{"timeout", f.Timeout, &p.Timeout},
@@ -121,7 +124,7 @@ func (f *targetFile) durationFields(p *Pace) []durationField {
 }
 
 // timeLimits returns the store's time limits for the given settings.
-func (f *targetFile) timeLimits(settings map[string]string) (p Pace, err error) {
+func (f *targetFile) timeLimits(settings map[string]string) (p harness.TimeLimits, err error) {
 	for _, t := range f.durationFields(&p) {
 		if *t.value, err = t.duration(settings); err != nil {
 			return p, fmt.Errorf("%s: %w", t.name, err)
@@ -154,7 +157,7 @@ func (t durationField) duration(settings map[string]string) (time.Duration, erro
 
 // containerOptionsWith returns the container options of the store's nodes. They override those of
 // the image.
-func (f *targetFile) containerOptionsWith(at templateDataFunc, r Run) docker.Options {
+func (f *targetFile) containerOptionsWith(at templateDataFunc, r engine.Session) docker.Options {
 	settings := thirdparty.TemplateSettings(r.Terms)
 	o := docker.Options{
 		Port:   f.Port,

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/yamlfile"
 )
 
@@ -55,15 +57,15 @@ func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.Name != "shop" || s.Promise != harness.LastWriteWins || s.Nodes != 5 || s.Port != 8001 {
+			if s.Name != "shop" || s.Model != harness.LastWriteWins || s.Nodes != 5 || s.Port != 8001 {
 				t.Errorf("got %+v, want shop with last-write-wins, 5 nodes and port 8001", s)
 			}
 
-			pace, err := s.Pace(map[string]string{"lag": "1m30s"})
-			if err != nil || pace != (Pace{Notice: 5 * time.Second, Settle: 90 * time.Second}) {
+			pace, err := s.TimeLimits(map[string]string{"lag": "1m30s"})
+			if err != nil || pace != (harness.TimeLimits{Notice: 5 * time.Second, Settle: 90 * time.Second}) {
 				t.Errorf("got %v, %v; want notice 5s and settle 90s", pace, err)
 			}
-			if _, err := s.Pace(map[string]string{"lag": "soon"}); err == nil {
+			if _, err := s.TimeLimits(map[string]string{"lag": "soon"}); err == nil {
 				t.Error("an invalid duration was accepted")
 			}
 
@@ -73,7 +75,7 @@ func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 				"n10": "10.0.0.10:8001",
 			}
 
-			o := s.Pods.Options(Run{Terms: harness.Terms{Settings: map[string]string{"mode": "fast"}}})
+			o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: map[string]string{"mode": "fast"}}})
 			for _, c := range []struct{ what, got, want string }{
 				{
 					"command", strings.Join(o.Command("n2", members), "|"),
@@ -112,7 +114,7 @@ settings: {version: [1.20, 1.10]}
 	}
 
 	members := map[harness.NodeID]string{"n1": "10.0.0.1:8001"}
-	o := s.Pods.Options(Run{Terms: harness.Terms{Settings: map[string]string{"version": "1.10"}}})
+	o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: map[string]string{"version": "1.10"}}})
 	got := fmt.Sprint(o.Command("n1", members), o.Custom.Ready("n1", members),
 		o.Custom.Env("n1", members), o.Custom.Files("n1", members))
 	const want = "[1.10 0755 007 1e3 0x1F True null ~ - :7000 1.10] [true] [UMASK=0022] map[/etc/version:1.10]"
@@ -185,7 +187,7 @@ func TestStoresAreFoundByName(t *testing.T) {
 
 	for _, s := range all {
 		got, err := Named(s.Name)
-		if err != nil || got.Name != s.Name || got.Doc == "" || got.Nodes < got.Least {
+		if err != nil || got.Name != s.Name || got.Doc == "" || got.Nodes < got.NodesMin {
 			t.Errorf("%s: got %+v, %v; want that store with a description and enough nodes", s.Name, got, err)
 		}
 	}
@@ -211,12 +213,12 @@ func TestSettingAllowsOnlyListedValues(t *testing.T) {
 	}{
 		{"a b", "b", true},
 		{"a b", "c", false},
-		{"a b", AnyValue, false},
+		{"a b", thirdparty.AnyValue, false},
 		{"a ...", "c", true},
-		{"a ...", AnyValue, false},
+		{"a ...", thirdparty.AnyValue, false},
 		{"a ...", "", false},
 	} {
-		s := Setting{Values: strings.Fields(c.values)}
+		s := thirdparty.Setting{Values: strings.Fields(c.values)}
 		if got := s.Allows(c.value); got != c.want {
 			t.Errorf("%s: %q: got %t, want %t", c.values, c.value, got, c.want)
 		}

@@ -6,12 +6,9 @@ import (
 	"cartwheel/harness/verdict/failure"
 )
 
-// Known lists what a store's documentation allows, so that a hunt fails only for something new.
-type Known = failure.Known
-
 // knownFailures returns the entries of the field "known" that hold with these settings.
-func (f *targetFile) knownFailures(settings map[string]string) (Known, error) {
-	var k Known
+func (f *targetFile) knownFailures(settings map[string]string) (failure.Known, error) {
+	var k failure.Known
 	for i, e := range f.Known {
 		p, named := claimParser{settings: settings}, e.Failure+e.Fault != ""
 		e.Failure, e.Fault = p.renderText("failure", e.Failure), p.renderText("fault", e.Fault)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestKnownFailuresFollowSettings(t *testing.T) {
@@ -17,7 +19,7 @@ func TestKnownFailuresFollowSettings(t *testing.T) {
 	for setting, want := range map[string]string{
 		"level=serial": "[]", "level=quorum": "[clock]", "commitlog=periodic": "[power]",
 	} {
-		settings := Defaults(s.Settings)
+		settings := thirdparty.DefaultSettings(s.Settings)
 		name, value, _ := strings.Cut(setting, "=")
 		settings[name] = value
 		k, err := s.Known(settings)
@@ -33,7 +35,7 @@ func TestStockNodesAreNotHeldToTheDurabilityOfARecipe(t *testing.T) {
 		"scylladb": {"level": "quorum"}, "alternator": {"isolation": "unsafe_rmw"},
 	} {
 		s := builtinStore(t, name).Attached()
-		settings := Defaults(s.Settings)
+		settings := thirdparty.DefaultSettings(s.Settings)
 		maps.Copy(settings, set)
 		k, err := s.Known(settings)
 		if _, known := k.Faults["power"]; err != nil || !known {
@@ -67,7 +69,7 @@ func TestOnlyPlainWritesOfScyllaDBNeedClocksThatAgree(t *testing.T) {
 		{"alternator", "isolation", "only_rmw_uses_lwt", true},
 	} {
 		s := builtinStore(t, c.store)
-		settings := Defaults(s.Settings)
+		settings := thirdparty.DefaultSettings(s.Settings)
 		settings[c.setting] = c.value
 		k, err := s.Known(settings)
 		if _, got := k.Faults["clock"]; err != nil || got != c.want {

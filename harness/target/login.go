@@ -15,7 +15,7 @@ import (
 )
 
 // A clientOpener connects a built-in client with the login for its node.
-type clientOpener func(h Hello, l login.Login) (harness.Client, error)
+type clientOpener func(h thirdparty.Hello, l login.Login) (harness.Client, error)
 
 // A securableProtocol is a built-in protocol. It takes the settings of TLS, and some further ones.
 type securableProtocol struct {
@@ -53,7 +53,7 @@ var _ thirdparty.LoginProtocol = (*securableProtocol)(nil)
 func (s *securableProtocol) LoginSettings() []string { return s.settings }
 
 // Able also reports invalid settings, so that they end a run before it starts.
-func (s *securableProtocol) Able(_ context.Context, h Hello) (harness.Abilities, error) {
+func (s *securableProtocol) Able(_ context.Context, h thirdparty.Hello) (harness.Abilities, error) {
 	_, err := s.cachedLogin(h)
 	able := s.abilities
 	for _, setting := range slices.Sorted(maps.Keys(s.functionsBySetting)) {
@@ -67,7 +67,7 @@ func (s *securableProtocol) Able(_ context.Context, h Hello) (harness.Abilities,
 	return able, err
 }
 
-func (s *securableProtocol) Open(_ context.Context, h Hello) (harness.Client, error) {
+func (s *securableProtocol) Open(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 	l, err := s.cachedLogin(h)
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ func (s *securableProtocol) Open(_ context.Context, h Hello) (harness.Client, er
 	return s.open(h, l.For(h.Node))
 }
 
-func (s *securableProtocol) cachedLogin(h Hello) (login.Login, error) {
+func (s *securableProtocol) cachedLogin(h thirdparty.Hello) (login.Login, error) {
 	key := fmt.Sprintf("%q", h.Settings)
 	if l, known := s.logins.Load(key); known {
 		return l.(login.Login), nil
@@ -90,7 +90,7 @@ func (s *securableProtocol) cachedLogin(h Hello) (login.Login, error) {
 // leaderAwareProtocol is a protocol whose clients can tell whether their node is the leader.
 type leaderAwareProtocol struct{ *securableProtocol }
 
-func (l leaderAwareProtocol) Leads(ctx context.Context, h Hello) (leads bool, err error) {
+func (l leaderAwareProtocol) Leads(ctx context.Context, h thirdparty.Hello) (leads bool, err error) {
 	c, err := l.Open(ctx, h)
 	if err != nil {
 		return false, err

@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestNoClientFollowsARedirect(t *testing.T) {
@@ -29,7 +30,7 @@ func TestNoClientFollowsARedirect(t *testing.T) {
 				defer node.Close()
 
 				for _, settings := range []map[string]string{{"user": "u", "password": "p"}, {"token": "t"}} {
-					c, err := builtinProtocols()[name].Open(t.Context(), Hello{
+					c, err := builtinProtocols()[name].Open(t.Context(), thirdparty.Hello{
 						Address: node.Listener.Addr().String(), Workload: "register", Settings: settings,
 					})
 					if err != nil {
@@ -57,7 +58,7 @@ func TestAlertShowsThatTheNodeExpectsTLS(t *testing.T) {
 
 	address := node.Listener.Addr().String()
 	for _, name := range []string{"alternator", "cql", "etcd", "redis", "riak", "swift", "weaviate"} {
-		c, err := builtinProtocols()[name].Open(t.Context(), Hello{Address: address, Workload: "register"})
+		c, err := builtinProtocols()[name].Open(t.Context(), thirdparty.Hello{Address: address, Workload: "register"})
 		if err == nil {
 			_, err = c.Get(t.Context(), "k", harness.ReadOptions{})
 			_ = c.Close()

@@ -10,8 +10,8 @@ promises: :strong-session-snapshot-isolation
 settings: {mode: [safe, fast]}
 weaker: {mode=fast: PL-1}
 `))
-	if err != nil || s.Promise != "strong-session-snapshot-isolation" || s.Weaker[0].Promise != "read-uncommitted" {
+	if err != nil || s.Model != "strong-session-snapshot-isolation" || s.Weaker[0].Model != "read-uncommitted" {
 		t.Errorf("got %q and %v, %v; want strong-session-snapshot-isolation and read-uncommitted",
-			s.Promise, s.Weaker, err)
+			s.Model, s.Weaker, err)
 	}
 }

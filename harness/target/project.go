@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/cluster/compose"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // WithCompose returns the store with the nodes of a compose file, in place of its own. Like
@@ -25,8 +26,8 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	c = f.composeProject(c)
 	f.Compose, f.Port, f.Data = &composeSpec{c.Files, c.Services, c.Without}, c.Port, c.Data
 	s.composeTargetFile = &f
-	s.Admin.Membership = Admin{}.Membership // the file does not say how a node joins
-	s.Pods = &Pods{Composed: true}          // also after an error, which other options may avoid
+	s.Admin.Membership = thirdparty.Admin{}.Membership // the file does not say how a node joins
+	s.Pods = &Pods{Composed: true}                     // also after an error, which other options may avoid
 
 	if len(c.Files) == 0 {
 		return s, errors.New("no compose file is named")
@@ -52,7 +53,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	s.Name, s.Nodes, s.Variation.Sizes = cmp.Or(s.Name, loaded.Name), loaded.Nodes, nil
 	s.Layout = loaded.Layout
 	s.secrets.values = slices.Concat(s.secrets.values, loaded.Secrets)
-	options := func(r Run, project *docker.Project) docker.Options {
+	options := func(r engine.Session, project *docker.Project) docker.Options {
 		o := f.containerOptions(r)
 		if project != nil {
 			own, first := *project, project.Services[0]
@@ -76,14 +77,14 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 			}
 			return project.Services[0].Config.Image, nil
 		},
-		Options: func(r Run) docker.Options { return options(r, project) },
+		Options: func(r engine.Session) docker.Options { return options(r, project) },
 	}
 
 	if !loaded.NeedsTrialStart() {
 		return s, nil
 	}
 
-	s.Pods.Trial = func(ctx context.Context, r Run, complete func(*docker.Options)) error {
+	s.Pods.Trial = func(ctx context.Context, r engine.Session, complete func(*docker.Options)) error {
 		images, err := loaded.PrepareImages(ctx)
 		if err != nil {
 			return err

@@ -14,10 +14,11 @@ import (
 	"cartwheel/harness/target/client/swift"
 	"cartwheel/harness/target/client/tarantool"
 	"cartwheel/harness/target/client/weaviate"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // builtinProtocols returns the built-in protocols, by the names that files use.
-func builtinProtocols() map[string]Protocol {
+func builtinProtocols() map[string]thirdparty.Protocol {
 	const user, password, token = login.User, login.Password, login.Token
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions(), Decrements: true}
@@ -25,7 +26,7 @@ func builtinProtocols() map[string]Protocol {
 	weaviateProtocol := newSecurableProtocol(weaviate.Abilities(), openWeaviate, token).
 		withOptionalFunctions("fields", harness.GetFields, harness.PutFields)
 	etcdProtocol := newSecurableProtocol(etcd.Abilities(), openEtcd, user, password, token)
-	return map[string]Protocol{
+	return map[string]thirdparty.Protocol{
 		"alternator":    Alternator(nil),
 		"cql":           CQL(nil),
 		"mysql":         sqlProtocol(sqlclient.MySQL()),
@@ -43,48 +44,48 @@ func builtinProtocols() map[string]Protocol {
 	}
 }
 
-func openEtcd(h Hello, l login.Login) (harness.Client, error) {
+func openEtcd(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return etcd.Open(etcd.Options{
 		Address: h.Address, Workload: h.Workload, Login: l,
 		Serializable: h.Settings["reads"] == "serializable",
 	}), nil
 }
 
-func openK2V(h Hello, l login.Login) (harness.Client, error) {
+func openK2V(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return k2v.New(k2v.Options{Address: h.Address, Region: h.Settings["region"], Login: l}), nil
 }
 
-func openNATS(h Hello, l login.Login) (harness.Client, error) {
+func openNATS(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return nats.Open(nats.Options{Address: h.Address, Direct: h.Settings["reads"] == "direct", Login: l}), nil
 }
 
-func openRedis(h Hello, l login.Login) (harness.Client, error) {
+func openRedis(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return redis.Open(h.Address, h.Workload, l), nil
 }
 
-func openRedisCluster(h Hello, l login.Login) (harness.Client, error) {
+func openRedisCluster(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return redis.OpenMember(h.Node, h.Nodes, h.Workload, l), nil
 }
 
-func openRiak(h Hello, l login.Login) (harness.Client, error) {
+func openRiak(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return riak.New(riak.Options{
 		Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
 		Login: l,
 	}), nil
 }
 
-func openSwift(h Hello, l login.Login) (harness.Client, error) {
+func openSwift(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return swift.Open(swift.Options{
 		Address: h.Address, Account: h.Settings["account"], Newest: h.Settings["reads"] == "newest",
 		Login: l,
 	}), nil
 }
 
-func openTarantool(h Hello, l login.Login) (harness.Client, error) {
+func openTarantool(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return tarantool.Open(tarantool.Options{Address: h.Address, Workload: h.Workload, Login: l}), nil
 }
 
-func openWeaviate(h Hello, l login.Login) (harness.Client, error) {
+func openWeaviate(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return weaviate.Open(weaviate.Options{
 		Address: h.Address, Level: h.Settings["level"], Name: h.Node, Login: l,
 		Listed: h.Settings["queries"] == "on",

@@ -26,7 +26,7 @@ type Publication struct {
 }
 
 // Reproduce returns the command that reproduces a published result. The name is as for
-// [Store.Trial].
+// [Store.TestCommand].
 func (s Store) Reproduce(name string, p Publication) string {
 	bare, _ := Split(name)
 	switch {
@@ -37,7 +37,7 @@ func (s Store) Reproduce(name string, p Publication) string {
 	case p.Fixed != "": // the name may have a version with the fix
 		name = bare
 	}
-	return s.Trial(name, secret.RedactScript(p.Test))
+	return s.TestCommand(name, secret.RedactScript(p.Test))
 }
 
 // checkPublishedFindings checks the publications that are findings.

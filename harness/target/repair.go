@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness/target/thirdparty"
 )
 
-// parseRepair returns the mode that the words of [Store.Repair] stand for, and the name of a hook if
+// parseRepair returns the mode that the words of the field repair stand for, and the name of a hook if
 // they are one. Any other single word must be a path, so that a misspelled mode is not run.
 func parseRepair[H any](
 	words []string, hooks map[string]H, settings map[string]string,
@@ -34,7 +34,7 @@ func parseRepair[H any](
 		"(a program without arguments needs its path)", word)
 }
 
-// WithRepair returns a copy of the store with a new [Store.Repair], which is split as in a shell. An
+// WithRepair returns a copy of the store with a new way of repair, which is split as in a shell. An
 // empty line keeps the store's own.
 func (s Store) WithRepair(line string) (Store, error) {
 	if line == "" {
@@ -47,8 +47,8 @@ func (s Store) WithRepair(line string) (Store, error) {
 	}
 
 	own := s.Claims
-	s.Repair = words
-	s.Claims = func(settings map[string]string) (c Claims, err error) {
+	s.setRepair(words)
+	s.Claims = func(settings map[string]string) (c thirdparty.Claims, err error) {
 		if own != nil {
 			if c, err = own(settings); err != nil {
 				return c, err
@@ -63,16 +63,20 @@ func (s Store) WithRepair(line string) (Store, error) {
 	return s, nil
 }
 
-// RepairsByHook reports whether [Store.Repair] names a hook under these settings.
+// RepairsByHook reports whether the store is repaired by a hook under these settings.
 func (s Store) RepairsByHook(settings map[string]string) bool {
-	_, hook, _ := parseRepair(s.Repair, s.Admin.Hooks, settings)
+	_, hook, _ := parseRepair(s.repairWords, s.Admin.Hooks, settings)
 	return hook != ""
 }
 
-// repairHook returns the command of a store that its operator repairs.
-func (s Store) repairHook(settings map[string]string) thirdparty.Hook {
-	if _, hook, _ := parseRepair(s.Repair, s.Admin.Hooks, settings); hook != "" {
-		return s.Admin.Hooks[hook]
+// setRepair sets the command or the hook with which an operator repairs the store.
+func (s *Store) setRepair(words []string) {
+	hooks := s.Admin.Hooks
+	s.repairWords = words
+	s.Repair = func(settings map[string]string) thirdparty.Hook {
+		if _, hook, _ := parseRepair(words, hooks, settings); hook != "" {
+			return hooks[hook]
+		}
+		return thirdparty.Hook{Run: templateCommand(words)}
 	}
-	return thirdparty.Hook{Run: templateCommand(s.Repair)}
 }

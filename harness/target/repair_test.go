@@ -7,7 +7,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/optional"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func storeWithRepair(fields string) (Store, error) {
@@ -40,7 +42,7 @@ func TestRepairField(t *testing.T) {
 		{fields: "repair: never\nreplication: {converges: true}", wantError: "cannot claim that its copies converge"},
 		{flag: "manual", wantError: `--replica-repair "manual": write automatic`},
 	} {
-		var claims Claims
+		var claims thirdparty.Claims
 		s, err := storeWithRepair(c.fields)
 		if err == nil {
 			s, err = s.WithRepair(c.flag)
@@ -75,7 +77,7 @@ func TestRepairRunsTheCommandOrTheHook(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		err = s.Target(Run{Shell: shell}).(optional.Repairer).Repair(t.Context(), cluster, c.node)
+		err = s.Connect(engine.Session{Shell: shell}).(optional.Repairer).Repair(t.Context(), cluster, c.node)
 		if fmt.Sprint(err) != c.want {
 			t.Errorf("%s on %s: got %v, want %s", c.field, c.node, err, c.want)
 		}

@@ -2,7 +2,11 @@
 
 package target
 
-import "testing"
+import (
+	"testing"
+
+	"cartwheel/harness/target/thirdparty"
+)
 
 func TestOnlyAddsThatRewriteAValueMayBeLost(t *testing.T) {
 	for _, c := range []struct {
@@ -14,7 +18,7 @@ func TestOnlyAddsThatRewriteAValueMayBeLost(t *testing.T) {
 		{"alternator", "isolation", "unsafe_rmw", true},
 		{"alternator", "isolation", "always", false},
 	} {
-		hello := Hello{Settings: map[string]string{c.setting: c.value}}
+		hello := thirdparty.Hello{Settings: map[string]string{c.setting: c.value}}
 		if able, err := builtinProtocols()[c.protocol].Able(t.Context(), hello); err != nil || able.Rewrites != c.want {
 			t.Errorf("%+v: got %+v, %v; want Rewrites = %v", c, able, err, c.want)
 		}

@@ -25,14 +25,14 @@ func newS3Protocol() s3Protocol {
 		"bucket", s3client.IfMatchSetting, s3client.IfNoneMatchSetting)}
 }
 
-func openS3(h Hello, l login.Login) (harness.Client, error) {
+func openS3(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return s3client.New(s3client.Options{
 		Address: h.Address, Bucket: h.Settings["bucket"], Region: h.Settings["region"], Login: l,
 	}), nil
 }
 
 // Able includes the conditional writes that the settings do not turn off.
-func (p s3Protocol) Able(ctx context.Context, h Hello) (harness.Abilities, error) {
+func (p s3Protocol) Able(ctx context.Context, h thirdparty.Hello) (harness.Abilities, error) {
 	able, err := p.securableProtocol.Able(ctx, h)
 	for _, c := range []struct{ setting, function string }{
 		{s3client.IfMatchSetting, harness.CAS}, {s3client.IfNoneMatchSetting, harness.PutIfAbsent},
@@ -49,7 +49,7 @@ func (p s3Protocol) Able(ctx context.Context, h Hello) (harness.Abilities, error
 }
 
 // Initialize creates the default bucket, unless the settings name a bucket.
-func (p s3Protocol) Initialize(ctx context.Context, h Hello) error {
+func (p s3Protocol) Initialize(ctx context.Context, h thirdparty.Hello) error {
 	if h.Settings["bucket"] != "" {
 		return nil
 	}

@@ -8,13 +8,14 @@ import (
 	"strings"
 
 	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/secret"
 	"cartwheel/internal/yamlfile"
 )
 
-// Secrets returns the passwords, tokens and keys that a user's target file contains or refers to,
+// SecretValues returns the passwords, tokens and keys that a user's target file contains or refers to,
 // which must be masked in all output. The error names the references whose variables are not set.
-func (s Store) Secrets() ([]string, error) {
+func (s Store) SecretValues() ([]string, error) {
 	return slices.Clone(s.secrets.values), s.secrets.unsetErr
 }
 
@@ -36,7 +37,7 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 			return
 		case field == "attached" && secret.IsEnumSetting(name, listItems(root.Find("settings."+name))):
 			return
-		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
+		case n.Kind == yamlfile.Scalar && n.Text == thirdparty.AnyValue:
 		case slices.Contains([]string{"environment", "build", "files", "settings", "attached"}, field):
 			found.ExtractFromSetting(name, n.Text)
 		case n.Kind == yamlfile.Scalar:
@@ -86,13 +87,13 @@ func listItems(list *yamlfile.Node) (texts []string) {
 // resolveSecrets replaces the references to secrets in a text by the values of their variables.
 func resolveSecrets(text string) string {
 	set := secret.Set{}
-	_ = set.Load(os.LookupEnv, text) // [Store.Secrets] reports those that are not set
+	_ = set.Load(os.LookupEnv, text) // [Store.SecretValues] reports those that are not set
 	return set.ExpandReferences(text)
 }
 
 // resolveCertificatePaths makes the default paths of certificates and keys relative to a target
 // file's folder.
-func resolveCertificatePaths(settings []Setting, dir string) {
+func resolveCertificatePaths(settings []thirdparty.Setting, dir string) {
 	locate := func(path *string) {
 		if *path != "" && !filepath.IsAbs(*path) && !strings.HasPrefix(*path, "${") {
 			*path = filepath.Join(dir, *path)

@@ -5,10 +5,6 @@ import (
 	"cartwheel/harness/cluster/ssh"
 )
 
-// A Service holds the commands that find, stop and start a store on a host, and print its log. They
-// may contain templates.
-type Service = ssh.Service
-
 // sshServiceSpec is the field ssh of a file.
 type sshServiceSpec struct {
 	Find  commandWords `yaml:"find"`
@@ -17,8 +13,8 @@ type sshServiceSpec struct {
 	Logs  commandWords `yaml:"logs"`
 }
 
-func (s sshServiceSpec) commands() Service {
-	return Service{Find: s.Find, Stop: s.Stop, Start: s.Start, Logs: s.Logs}
+func (s sshServiceSpec) commands() ssh.Service {
+	return ssh.Service{Find: s.Find, Stop: s.Stop, Start: s.Start, Logs: s.Logs}
 }
 
 // check validates the commands. checkTemplates validates the templates of a field.
@@ -32,10 +28,10 @@ func (s sshServiceSpec) check(all *fieldProblems, checkTemplates func(field stri
 }
 
 // Services returns the function that fills the templates of [Store.SSH] for a node.
-func (s Store) Services(settings map[string]string) func(harness.NodeID, map[harness.NodeID]string) Service {
-	return func(n harness.NodeID, members map[harness.NodeID]string) Service {
+func (s Store) Services(settings map[string]string) func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
+	return func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
 		fill := newNodeTemplateData(n, members, settings).renderAll
-		return Service{
+		return ssh.Service{
 			Find: fill(s.SSH.Find...), Stop: fill(s.SSH.Stop...), Start: fill(s.SSH.Start...),
 			Logs: fill(s.SSH.Logs...),
 		}

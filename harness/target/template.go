@@ -170,25 +170,25 @@ func withExampleZones(settings map[string]string) map[string]string {
 // checkTemplate returns an error if a template is invalid. It fills the template for every node of
 // an example cluster and for every value of each setting, because a mistake inside an "if" shows
 // only when its condition holds.
-func checkTemplate(text string, nodes int, settings []Setting) error {
+func checkTemplate(text string, nodes int, settings []thirdparty.Setting) error {
 	members := make(map[harness.NodeID]string, nodes)
 	for i := range nodes {
 		members[harness.NodeID(fmt.Sprintf("n%d", i+1))] = fmt.Sprintf("192.0.2.%d:1", i+1)
 	}
 
-	ways := []map[string]string{Defaults(settings)}
+	ways := []map[string]string{thirdparty.DefaultSettings(settings)}
 	for _, s := range settings {
 		for _, value := range s.Values {
-			if value == AnyValue {
+			if value == thirdparty.AnyValue {
 				continue
 			}
-			way := Defaults(settings)
+			way := thirdparty.DefaultSettings(settings)
 			way[s.Name] = value
 			ways = append(ways, way)
 		}
 	}
 
-	ways = append(ways, withExampleZones(Defaults(settings)))
+	ways = append(ways, withExampleZones(thirdparty.DefaultSettings(settings)))
 	for _, n := range sortedNodes(members) {
 		for _, way := range ways {
 			for _, at := range []templateDataFunc{newNodeTemplateData, joiningTemplateData} {

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/yamlfile"
 )
 
@@ -41,7 +42,7 @@ func (f *targetFile) validate() (all fieldProblems) {
 	all.require(f.Todo == "", "todo", "the file is not finished: %s; then delete this line", f.Todo)
 	f.checkClient(&all)
 	for name, values := range f.Settings {
-		all.require(len(values) > 0 && values[0] != AnyValue, "settings."+name,
+		all.require(len(values) > 0 && values[0] != thirdparty.AnyValue, "settings."+name,
 			"list its values, beginning with the default")
 	}
 
@@ -51,7 +52,7 @@ func (f *targetFile) validate() (all fieldProblems) {
 
 	for field, defaults := range map[string]map[string]string{"attached": f.Attached, "own-image": f.OwnImage} {
 		for name, value := range defaults {
-			all.require(Setting{Values: f.Settings[name]}.Allows(value), field+"."+name,
+			all.require(thirdparty.Setting{Values: f.Settings[name]}.Allows(value), field+"."+name,
 				"%q is not a value of the setting %q", value, name)
 		}
 	}
@@ -76,8 +77,8 @@ func (f *targetFile) validate() (all fieldProblems) {
 	f.checkTemplates(&all)
 	f.checkPublishedFindings(&all)
 
-	for _, t := range f.durationFields(new(Pace)) {
-		_, err := t.duration(Defaults(f.settings()))
+	for _, t := range f.durationFields(new(harness.TimeLimits)) {
+		_, err := t.duration(thirdparty.DefaultSettings(f.settings()))
 		all.require(err == nil, t.name, "%v", err)
 	}
 	return all

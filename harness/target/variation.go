@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A Variation says what a hunt may vary without changing the store's guarantees.
@@ -32,7 +33,7 @@ func (f *targetFile) parseVariation(reportProblem func(field string, err error))
 	settings := f.settings()
 	for _, name := range slices.Sorted(maps.Keys(f.Vary)) {
 		field, values := "vary."+name, f.Vary[name]
-		i := slices.IndexFunc(settings, func(s Setting) bool { return s.Name == name })
+		i := slices.IndexFunc(settings, func(s thirdparty.Setting) bool { return s.Name == name })
 		switch {
 		case len(values) == 0:
 			reportProblem(field, fmt.Errorf("list the values to choose from, as in %s: [3, 5]", varyNodeCountKey))

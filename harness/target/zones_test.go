@@ -42,7 +42,7 @@ func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
 		{"each_quorum", "zones", two, "quorum quorum false 6 2 2 majority,away=1"},
 		{"serial", "unknown", two, "linearizable quorum false 6 2 0 majority,away=1"},
 	} {
-		settings := Defaults(store.Settings)
+		settings := thirdparty.DefaultSettings(store.Settings)
 		settings["level"] = c.level
 		settings["datacenters"] = c.datacenters
 		got, err := store.Claims(thirdparty.TemplateSettings(harness.Terms{Settings: settings, Zones: c.zones}))

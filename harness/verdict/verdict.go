@@ -193,7 +193,7 @@ func storeName(p harness.Plan) string {
 	switch {
 	case p.Target == "":
 		return "the history"
-	case p.Target == "cartwheel" && !p.ThirdParty():
+	case p.Target == harness.ReferenceStoreName && !p.ThirdParty():
 		return strings.TrimSpace("the reference store " + p.Terms.Version)
 	}
 	return strings.TrimSpace(p.Target + " " + p.Terms.Version)

@@ -14,8 +14,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -128,8 +129,8 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 	}
 
 	client := weakClient{weakness: weak, start: time.Now(), refilled: new(sync.Map)}
-	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			c := client
 			c.directClient = directClient{store: store, node: h.Node}
 			return c, nil
@@ -138,7 +139,7 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 	o := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: 35 * s, Cluster: fake.New(5), Nemesis: new(nemesis.Kill),
 		ConvergeLimit: 2 * time.Minute, StartLimit: 5 * time.Minute,
-		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 	}
 
 	for i, at := range faultStarts {

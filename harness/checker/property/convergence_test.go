@@ -14,9 +14,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/interrupt"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
@@ -91,13 +92,17 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 			replicaDesign: c.replicaDesign, data: data, started: time.Now(),
 			rand: runner.Stream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
 		}
-		described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities, store.open)}
-		described.Repair = []string{"admin", "repair"}
+		described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities, store.open)}
+		described.Repair = func(map[string]string) thirdparty.Hook {
+			return thirdparty.Hook{Run: func(harness.NodeID, map[harness.NodeID]string, map[string]string) []string {
+				return []string{"admin", "repair"}
+			}}
+		}
 
 		o := runner.Options{
 			Seed: c.seed, Workload: w, Rate: 50, Concurrency: 6, Time: 6 * s, ConvergeLimit: cmp.Or(c.settle, 30*s),
 			Cluster: fake.New(replicaCount),
-			Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms, Shell: store}),
+			Target:  described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms, Shell: store}),
 			Nemesis: new(nemesis.Pause), Schedule: []harness.Fault{{
 				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
 				Start: c.outageStart, Stop: 5500 * time.Millisecond,

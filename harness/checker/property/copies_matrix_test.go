@@ -13,8 +13,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -163,14 +164,14 @@ func runReplicated(t *testing.T, row []string, defect string, kills ...harness.F
 		defect: defect, start: time.Now(), states: map[string][]harness.Op{},
 		repaired: map[string]bool{},
 	}
-	described := target.Store{Name: "fake", Protocol: target.Clients(w.Terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(w.Terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			return replicatedClient{directClient{store: store, node: h.Node}, log}, nil
 		})}
 
 	options := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: replicaLoad, ConvergeLimit: 10 * s, Cluster: fake.New(4),
-		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 	}
 	if len(kills) > 0 {
 		options.Nemesis, options.Schedule = new(nemesis.Kill), kills

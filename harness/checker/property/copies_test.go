@@ -12,8 +12,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads/kv"
 )
 
@@ -93,8 +94,8 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 				}
 
 				c.client.stale = new(sync.Map)
-				described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-					func(_ context.Context, h target.Hello) (harness.Client, error) {
+				described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
+					func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 						client := c.client
 						client.directClient = directClient{store: store, node: h.Node}
 						return client, nil
@@ -102,7 +103,7 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 
 				res, err := noisetest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Time: 5 * s, ConvergeLimit: 5 * s, Cluster: fake.New(3),
-					Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+					Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 				})
 
 				said := ""

@@ -13,10 +13,11 @@ import (
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/runner/monitor"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads/kv"
 )
 
@@ -82,12 +83,12 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 				w.Generator = func(s harness.Setup) harness.Generator {
 					return generator.Limit(300, endless(s))
 				}
-				described := target.Store{Name: "fake", Protocol: store.directProtocol(terms)}
+				described := thirdparty.Store{Name: "fake", Protocol: store.directProtocol(terms)}
 				nodes := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "a:2", "n3": "a:3"})
 				res, err := noisetest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Concurrency: 3, Rate: 5000, Time: time.Hour,
 					OpTimeout: time.Minute, ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
-					Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+					Target:  described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 					Cluster: crashLogCluster{nodes, c.log, c.event}, Monitor: &monitor.Options{},
 				})
 

@@ -13,9 +13,10 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads/kv"
 )
 
@@ -109,14 +110,14 @@ func runFeature(
 		}
 	}
 
-	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			return featureClient{featureStore: store, node: h.Node}, nil
 		})}
 
 	res, err := noisetest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
-		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 	})
 	if err != nil {
 		t.Fatal(err)

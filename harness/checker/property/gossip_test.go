@@ -15,8 +15,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -184,8 +185,8 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 		t.Fatal(err)
 	}
 
-	described := target.Store{Name: "gossip", Protocol: target.Clients(terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "gossip", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			return ringClient{g, h.Node}, nil
 		})}
 
@@ -196,7 +197,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 
 		o := runner.Options{
 			Seed: 1, Workload: w, Rate: 50, Time: 8 * s, ConvergeLimit: 2 * s, Cluster: g.cluster,
-			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+			Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 		}
 		if g.has("partitions") {
 			o.Nemesis, o.Time = &nemesis.Partition{Names: []string{"halves"}}, 15*s

@@ -14,8 +14,9 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
@@ -152,8 +153,8 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 		t.Fatal(err)
 	}
 
-	described := target.Store{Name: "ring", Protocol: target.Clients(w.Terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "ring", Protocol: thirdparty.NewDriverProtocol(w.Terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			return ringClient{store, h.Node}, nil
 		})}
 
@@ -167,7 +168,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 		store.send = cluster.Send
 		o := runner.Options{
 			Seed: seed, Workload: w, Rate: rate, Time: load, ConvergeLimit: 2 * s, Cluster: cluster,
-			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+			Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 		}
 		if (store.has("needs-every-zone") || store.has("loses-zones")) && !store.has("idle-script") {
 			o.Nemesis = &nemesis.Partition{Names: []string{"zone"}}

@@ -14,10 +14,11 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history/txn"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads/kv"
 )
 
@@ -209,7 +210,7 @@ func TestDefectMatrix(t *testing.T) {
 				store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))
 				store.defect = d
 				if relay != "" && (d == none || d == hidesSuccess) {
-					program := target.Program([]string{relay, store.serve(t)}, "")
+					program := thirdparty.NewProgramProtocol([]string{relay, store.serve(t)}, "")
 					checkCell(t, runCell(t, program, store, terms), d, marks[row[2+i]])
 					return
 				}
@@ -222,7 +223,7 @@ func TestDefectMatrix(t *testing.T) {
 }
 
 // runCell limits the load by operations and not by time, so a slow machine changes no verdict.
-func runCell(t *testing.T, p target.Protocol, store *fakeStore, terms harness.Terms) harness.Result {
+func runCell(t *testing.T, p thirdparty.Protocol, store *fakeStore, terms harness.Terms) harness.Result {
 	w, err := kv.New(store.workload, terms)
 	if err != nil {
 		t.Fatal(err)
@@ -230,12 +231,12 @@ func runCell(t *testing.T, p target.Protocol, store *fakeStore, terms harness.Te
 
 	endless := w.Generator
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(300, endless(s)) }
-	described := target.Store{Name: "fake", Protocol: p}
+	described := thirdparty.Store{Name: "fake", Protocol: p}
 	const unused = "127.0.0.1:9"
 	res, err := noisetest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
-		Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target:  described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 		Cluster: fixed.New(map[harness.NodeID]string{"n1": unused, "n2": unused, "n3": unused}),
 	})
 	if err != nil {

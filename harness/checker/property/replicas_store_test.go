@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 const (
@@ -97,7 +97,7 @@ func (r *replicatedStore) upTo(d time.Duration) time.Duration {
 	return time.Duration(r.rand.Float64() * float64(d))
 }
 
-func (r *replicatedStore) open(_ context.Context, h target.Hello) (harness.Client, error) {
+func (r *replicatedStore) open(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 

@@ -14,9 +14,10 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/history/errorkind"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -89,8 +90,8 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 		t.Fatal(err)
 	}
 
-	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
+	described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			if errors.Is(c.rejection, errNoClient) && store.rejects(h.Node, harness.Op{F: harness.Get}) {
 				return nil, errNoClient
 			}
@@ -99,7 +100,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 
 	o := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, ConvergeLimit: 30 * s, Cluster: fake.New(3),
-		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+		Target: described.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 	}
 	if c.quiescent > 0 {
 		o.Target = quiescingTarget{o.Target, o.Target.(harness.ReplicaReader), start.Add(c.quiescent)}

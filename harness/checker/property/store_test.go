@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A defect is the one thing that is wrong with a fakeStore.
@@ -246,8 +246,8 @@ func (s *fakeStore) serveConn(conn net.Conn) {
 }
 
 // directProtocol returns the protocol of a [directClient].
-func (s *fakeStore) directProtocol(terms harness.Terms) target.Protocol {
-	return target.Clients(terms.Abilities, func(_ context.Context, h target.Hello) (harness.Client, error) {
+func (s *fakeStore) directProtocol(terms harness.Terms) thirdparty.Protocol {
+	return thirdparty.NewDriverProtocol(terms.Abilities, func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 		return directClient{store: s, node: h.Node}, nil
 	})
 }

@@ -14,13 +14,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
 )
 
 func TestOwnPodsConform(t *testing.T) {
 	n := newNamespace(t)
-	store := target.Own().Pods.Options(target.Run{})
+	store := reference.ContainerOptions(engine.Session{})
 	store.Nodes = 4
 	clustertest.Run(t, func() harness.Cluster { return New(n.options(), store, n.image("")) })
 }

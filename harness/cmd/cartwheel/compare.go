@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/seed"
 )
 
 func (a *app) compareCommand() *cobra.Command {
@@ -43,9 +44,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 				return err
 			}
 			if !c.Flags().Changed("seed") {
-				if j.Seed, err = runflags.NewSeed(); err != nil {
-					return err
-				}
+				j.Seed = seed.New()
 			}
 
 			a.print("SEED %d", j.Seed)

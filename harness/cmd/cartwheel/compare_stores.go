@@ -125,8 +125,8 @@ func (c storeComparison) testArguments(
 	}
 
 	store := words[0]
-	if rest, ok := strings.CutPrefix(store, target.OwnName+":"); ok && rest != "" {
-		store, revision = target.OwnName, rest
+	if rest, ok := strings.CutPrefix(store, harness.ReferenceStoreName+":"); ok && rest != "" {
+		store, revision = harness.ReferenceStoreName, rest
 	}
 
 	args = slices.Concat([]string{"test", "--target", store}, c.commonFlags, words[1:])

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/search/findings"
+	"cartwheel/internal/seed"
 )
 
 func (a *app) findingsCommand() *cobra.Command {
@@ -53,9 +53,7 @@ were inconclusive.`,
 				return f.Manual && len(args) == 0
 			})
 			if !c.Flags().Changed("seed") {
-				if r.Seed, err = runflags.NewSeed(); err != nil {
-					return err
-				}
+				r.Seed = seed.New()
 			}
 
 			a.print("SEED %d", r.Seed)

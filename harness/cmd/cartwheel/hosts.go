@@ -22,7 +22,7 @@ func (a *app) printHostPlan(ctx context.Context, j launch.Job) error {
 
 	cluster := hosts.(*ssh.Cluster)
 	secrets := secret.Set{}
-	values, _ := store.Secrets() // unset secret variables matter only for a real run
+	values, _ := store.SecretValues() // unset secret variables matter only for a real run
 	secrets.AddForMasking(values...)
 	found := cluster.SurveyHosts()
 	if found.Err != nil {

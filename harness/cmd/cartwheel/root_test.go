@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness/launch/runflags"
 	"cartwheel/store/build"
 )
 
@@ -192,23 +191,5 @@ func TestExitCodes(t *testing.T) {
 				t.Errorf("got %q and %q, want %q in one of them", out, stderr, c.says)
 			}
 		})
-	}
-}
-
-func TestNewSeedsDifferAndCanBeTyped(t *testing.T) {
-	seen := make(map[uint64]bool)
-	for range 8 {
-		seed, err := runflags.NewSeed()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if seed >= 1<<32 {
-			t.Errorf("got %d, want at most ten digits", seed)
-		}
-		seen[seed] = true
-	}
-
-	if len(seen) < 7 {
-		t.Errorf("got %d different seeds of 8, want at least 7", len(seen))
 	}
 }

@@ -8,8 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	cartwheelstore "cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
 )
@@ -22,7 +24,7 @@ func (a *app) targetsCommand() *cobra.Command {
 		RunE: func(_ *cobra.Command, args []string) error {
 			var b strings.Builder
 			if len(args) > 0 {
-				s, err := target.Named(args[0])
+				s, err := launch.NamedStore(args[0])
 				if err != nil {
 					return fmt.Errorf("%w: %w", errUsage, err)
 				}
@@ -37,7 +39,7 @@ func (a *app) targetsCommand() *cobra.Command {
 }
 
 func listStores(b *strings.Builder) error {
-	all, err := target.Builtin()
+	all, err := launch.BuiltinStores()
 	if err != nil {
 		return err
 	}
@@ -49,7 +51,7 @@ func listStores(b *strings.Builder) error {
 			b.WriteString("Experimental: these have never run against their servers.\n\n")
 		}
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
-		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Promise))
+		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Model))
 		if text := describeTestedServers(s); text != "" {
 			fmt.Fprintf(b, "  tried     %s\n", text)
 		}
@@ -57,7 +59,7 @@ func listStores(b *strings.Builder) error {
 		for _, o := range s.Settings {
 			fmt.Fprintf(b, "  setting   %s\n", formatSettingValues(o))
 		}
-		fmt.Fprintf(b, "  try       %s\n\n", s.Trial(s.Name, ""))
+		fmt.Fprintf(b, "  try       %s\n\n", s.TestCommand(s.Name, ""))
 	}
 
 	b.WriteString("\"cartwheel targets NAME\" describes a store.\n" +
@@ -80,10 +82,10 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
 
-	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Promise))
+	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Model))
 	describeModels(b, s)
 	for _, w := range s.Weaker {
-		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Promise))
+		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Model))
 	}
 
 	if len(s.Weaker) > 0 {
@@ -105,8 +107,8 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	}
 
 	describeTimes(b, s)
-	if s.Name == target.OwnName {
-		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(cartwheelstore.SettingNames()))
+	if s.Name == harness.ReferenceStoreName {
+		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(reference.SettingNames()))
 		describeReferenceWorkloads(b)
 	}
 	if len(s.Published) > 0 {
@@ -130,17 +132,17 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	for _, command := range s.Prepare {
 		fmt.Fprintf(b, "  %s\n", strings.ReplaceAll(command, "\n", "\n  "))
 	}
-	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(supportedClusters(s), ", "), s.Trial(name, ""))
+	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(supportedClusters(s), ", "), s.TestCommand(name, ""))
 }
 
 // describeTimes writes the time limits that a store sets for its default settings.
 func describeTimes(b *strings.Builder, s target.Store) {
-	if s.Pace == nil {
+	if s.TimeLimits == nil {
 		return
 	}
 
-	own, ownErr := s.Pace(target.Defaults(s.Settings))
-	attached, attachedErr := s.Pace(target.Defaults(s.Attached().Settings))
+	own, ownErr := s.TimeLimits(thirdparty.DefaultSettings(s.Settings))
+	attached, attachedErr := s.TimeLimits(thirdparty.DefaultSettings(s.Attached().Settings))
 	if ownErr != nil || attachedErr != nil { // a run reports the error
 		return
 	}
@@ -160,10 +162,10 @@ func describeModels(b *strings.Builder, s target.Store) {
 	}
 	for _, o := range s.Settings {
 		for _, value := range o.Values {
-			settings := target.Defaults(s.Settings)
+			settings := thirdparty.DefaultSettings(s.Settings)
 			settings[o.Name] = value
 			c, err := s.Claims(settings)
-			if err == nil && c.Model != "" && c.Model != s.Promise {
+			if err == nil && c.Model != "" && c.Model != s.Model {
 				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.RedactSetting(o.Name, value),
 					describeModel(c.Model))
 			}
@@ -182,7 +184,7 @@ func describeModel(p harness.ConsistencyModel) string {
 }
 
 // formatSettingValues formats a setting's --set flag with its allowed values.
-func formatSettingValues(s target.Setting) string {
+func formatSettingValues(s thirdparty.Setting) string {
 	return "--set " + s.Name + "=" + strings.Join(secret.RedactValues(s.Name, s.Values), "|")
 }
 
@@ -191,7 +193,7 @@ func supportedClusters(s target.Store) (all []string) {
 	if s.Pods != nil {
 		all = append(all, fmt.Sprintf("%d new containers", s.Nodes))
 	}
-	if s.Simulate != nil {
+	if s.Name == harness.ReferenceStoreName {
 		all = append(all, "simulation")
 	}
 	return append(all, "existing containers (--attach)")

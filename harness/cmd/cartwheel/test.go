@@ -76,9 +76,7 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 			if err := refuseZeroFlags(c.Flags(), "count"); err != nil {
 				return err
 			}
-			if err := runflags.SetDependentDefaults(c.Flags(), &j); err != nil {
-				return err
-			}
+			runflags.SetDependentDefaults(c.Flags(), &j)
 
 			if grpc {
 				if !launch.Simulated(j.Cluster) {

@@ -35,7 +35,7 @@ func TestTargetFilesOfProjectsKeepTheirMeaning(t *testing.T) {
 			"composed.yaml":             "shop eventual 2 true",
 		} {
 			s := read(name)
-			got := fmt.Sprintln(s.Name, s.Promise, s.Nodes, s.Pods.Composed)
+			got := fmt.Sprintln(s.Name, s.Model, s.Nodes, s.Pods.Composed)
 			if got != want+"\n" {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/target"
 )
 
@@ -22,10 +23,10 @@ func TestATargetFileAndItsClientWork(t *testing.T) {
 			t.Fatal(err)
 		}
 		members := map[harness.NodeID]string{"n1": "10.0.0.1:8001", "n2": "10.0.0.2:8001"}
-		o := s.Pods.Options(target.Run{Terms: harness.Terms{Settings: map[string]string{"reads": "one"}}})
+		o := s.Pods.Options(engine.Session{Terms: harness.Terms{Settings: map[string]string{"reads": "one"}}})
 		for _, c := range []struct{ got, want string }{
 			{fmt.Sprintf("%s %s %d %d %s",
-				s.Name, s.Promise, s.Nodes, s.Port, o.Data), "shop linearizable 3 8001 " +
+				s.Name, s.Model, s.Nodes, s.Port, o.Data), "shop linearizable 3 8001 " +
 				"/var/lib/shop"},
 			{strings.Join(o.Command("n2", members), "|"), "serve|--id|n2|--peers|n1=10.0.0.1:7000 n2=10.0.0.2:7000|--reads|one"},
 			{strings.Join(o.Custom.Env("n2", members), "|"), "FIRST=10.0.0.1|PLACE=2 of 2, after 10.0.0.1, beside 1"},

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/target"
 )
 
@@ -18,7 +19,7 @@ func TestClaimsAboutZonesAndFieldsKeepTheirMeaning(t *testing.T) {
 			t.Fatal(err)
 		}
 		c, err := s.Claims(nil)
-		o := s.Pods.Options(target.Run{Terms: harness.Terms{Zones: harness.Zones{"a", "b"}}})
+		o := s.Pods.Options(engine.Session{Terms: harness.Terms{Zones: harness.Zones{"a", "b"}}})
 		got := fmt.Sprintln(err, c.Zones, c.Replication.Zones, c.Replication.WPerZone, c.LocalQuorum,
 			c.Availability, c.MergesFields,
 			o.Command("n2", map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""}))

@@ -21,7 +21,7 @@ no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./st
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
 	./harness/lab/ancestor ./harness/lab/strategy $suites ./harness/dev/lint $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
-slow_race="./harness/reference/sim ./harness/target/client/columntest ./harness/reference/cartwheel
+slow_race="./harness/reference/sim ./harness/target/client/columntest ./harness/reference
 	./harness/target/thirdparty ./harness/target/client/apiclient ./store/storage ./harness/search/realnodes"
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/dev/compat ./harness/target/rules ./store/cmd/..."

@@ -19,10 +19,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/resource"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
@@ -73,9 +74,11 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 	if terms.Contexts {
 		store.carts = make(map[string][]harness.Sibling)
 	}
-	connect := func(_ context.Context, h target.Hello) (harness.Client, error) { return soakClient{store, h.Node}, nil }
-	described := target.Store{Name: "memory", Protocol: target.Clients(terms.Abilities, connect)}
-	o.Target = described.Target(target.Run{Workload: workload, Terms: o.Workload.Terms})
+	connect := func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+		return soakClient{store, h.Node}, nil
+	}
+	described := thirdparty.Store{Name: "memory", Protocol: thirdparty.NewDriverProtocol(terms.Abilities, connect)}
+	o.Target = described.Connect(engine.Session{Workload: workload, Terms: o.Workload.Terms})
 
 	res, err := runner.Run(t.Context(), o)
 	if err != nil || res.Verdict != harness.Invalid || len(res.Doubts) > 0 {

@@ -11,7 +11,6 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/history"
 	"cartwheel/harness/reference"
-	"cartwheel/harness/reference/cartwheel"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/nemesis/schedule"
@@ -50,13 +49,13 @@ func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, er
 
 	w.Read, w.Write, w.Checkers, w.Events = l.read, l.write, nil, nil
 	w.Invoke = w.Perform
-	target := cartwheel.Seeded(sim.Names(seed))
+	target := reference.NewSeededTarget(sim.Names(seed))
 	if l.clientRouted {
 		target = target.Routed()
 	}
 
 	newCluster := func() (*sim.Cluster, error) {
-		return sim.NewStore(sim.Options{Seed: seed}, cartwheel.Configure(w.Store))
+		return sim.NewStore(sim.Options{Seed: seed}, reference.Configure(w.Store))
 	}
 	rec, err := sim.Play(ctx, newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: faults, Target: target, Concurrency: l.clients,

@@ -1,14 +1,13 @@
 package runflags
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"io"
 
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/launch"
+	"cartwheel/internal/seed"
 )
 
 // Parse returns the run that the flags of [AddTestFlags] describe. It does not read the
@@ -27,20 +26,19 @@ func Parse(args []string, others ...*pflag.FlagSet) (j launch.Job, err error) {
 	if f.NArg() > 0 {
 		return j, fmt.Errorf("unexpected argument %s", f.Arg(0))
 	}
-	err = SetDependentDefaults(f, &j)
-	return j, err
+	SetDependentDefaults(f, &j)
+	return j, nil
 }
 
 // SetDependentDefaults sets defaults that depend on other flags.
-func SetDependentDefaults(f *pflag.FlagSet, j *launch.Job) (err error) {
+func SetDependentDefaults(f *pflag.FlagSet, j *launch.Job) {
 	DefaultNoFaultsIfExternal(f, j)
 	if !f.Changed("time") {
 		j.Time = 0 // a store that notices faults late gets a longer run
 	}
 	if !f.Changed("seed") {
-		j.Seed, err = NewSeed()
+		j.Seed = seed.New()
 	}
-	return err
 }
 
 // DefaultNoFaultsIfExternal turns the default faults off for nodes that are known by address only:
@@ -49,13 +47,4 @@ func DefaultNoFaultsIfExternal(f *pflag.FlagSet, j *launch.Job) {
 	if j.NodesAt != "" && j.SSH == "" && !f.Changed("nemesis") {
 		j.Nemesis = "none"
 	}
-}
-
-// NewSeed draws a random seed that is short enough to type.
-func NewSeed() (uint64, error) {
-	var b [8]byte
-	if _, err := rand.Read(b[:]); err != nil {
-		return 0, fmt.Errorf("draw a seed: %w", err)
-	}
-	return binary.LittleEndian.Uint64(b[:]) >> 32, nil
 }

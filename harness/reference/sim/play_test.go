@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/trace"
-	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/harness/runner"
@@ -40,7 +40,7 @@ func scenario(seed uint64, w harness.Workload) (func() (*sim.Cluster, error), ru
 	fresh := func() (*sim.Cluster, error) { return sim.NewStore(sim.Options{Seed: seed}, nil) }
 	return fresh, runner.Options{
 		Seed: seed, Workload: w, Nemesis: nemesis.Compose(new(nemesis.Partition), new(nemesis.Pause)),
-		Target: cartwheel.Seeded(sim.Names(seed)), Time: 20 * time.Second, Rate: 15,
+		Target: reference.NewSeededTarget(sim.Names(seed)), Time: 20 * time.Second, Rate: 15,
 	}
 }
 

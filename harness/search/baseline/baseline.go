@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/target"
@@ -178,7 +179,7 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 		return engine.Invalidf("%w", err)
 	}
 
-	name, _ := target.Split(cmp.Or(p.current.Target, target.OwnName))
+	name, _ := target.Split(cmp.Or(p.current.Target, harness.ReferenceStoreName))
 	builtin := s.targetFile == "" && len(s.compose) == 0
 	if builtin {
 		old = strings.TrimPrefix(old, name+":")
@@ -187,7 +188,7 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	switch {
 	case strings.Contains(old, ":"):
 		return p.useImage(old, s)
-	case builtin && name == target.OwnName:
+	case builtin && name == harness.ReferenceStoreName:
 		return p.useReferenceStoreRevision(ctx, old)
 	case builtin || len(s.compose)+len(s.codePaths()) == 0 && isVersion(old):
 		return p.useVersion(name, old)

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/secret"
 )
 
@@ -44,7 +45,7 @@ func buildStore(ctx context.Context, t engine.Test, note func(string)) (s builtS
 		return s, err
 	}
 
-	secrets, _ := store.Secrets() // BuildStore has checked them
+	secrets, _ := store.SecretValues() // BuildStore has checked them
 	s.secrets = secret.Set{}
 	s.secrets.AddForMasking(secrets...)
 	if project := s.fingerprintConfig(t, store).Project; project != nil {
@@ -62,7 +63,7 @@ func (s *builtStore) addInput(parts ...any) {
 // fingerprintConfig records the settings and how nodes start. It returns the nodes' options.
 func (s *builtStore) fingerprintConfig(t engine.Test, store target.Store) docker.Options {
 	settings := map[string]string{}
-	maps.Copy(settings, target.Defaults(store.Settings))
+	maps.Copy(settings, thirdparty.DefaultSettings(store.Settings))
 	s.settingNames = slices.Collect(maps.Keys(settings))
 	for _, setting := range t.Settings {
 		if name, value, ok := strings.Cut(setting, "="); ok {
@@ -71,7 +72,7 @@ func (s *builtStore) fingerprintConfig(t engine.Test, store target.Store) docker
 	}
 
 	s.addInput(s.sources.text, settings, string(t.Model), t.Ready, t.Quiescent+t.ReplicaRepair, fmt.Sprint(t.Nodes))
-	o := store.Pods.Options(target.Run{Terms: harness.Terms{Settings: settings}})
+	o := store.Pods.Options(engine.Session{Terms: harness.Terms{Settings: settings}})
 	if o.Custom != nil { // these fields may take values from the environment
 		s.addInput(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))
 	}

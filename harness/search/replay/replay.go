@@ -130,7 +130,7 @@ func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, 
 			return nil, "", err
 		}
 		// Any checker will do, because recording runs all of them.
-		t, err := trialFromPlan(p, r.Store, w.Checkers[0].Name(), "")
+		t, err := trialFromPlan(p, w.Checkers[0].Name(), "")
 		if err != nil {
 			return nil, "", err
 		}

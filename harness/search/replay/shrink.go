@@ -16,7 +16,6 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/search/shrink/trial"
-	"cartwheel/harness/target"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/plaintext"
 	"cartwheel/nemesis/schedule"
@@ -83,7 +82,7 @@ func Shrink(ctx context.Context, s ShrinkOptions) (ShrinkResult, error) {
 	}
 
 	out.From = c.Size()
-	t, err := trialFromPlan(stored.Plan, s.Store, out.Checker, out.Kind)
+	t, err := trialFromPlan(stored.Plan, out.Checker, out.Kind)
 	if err != nil {
 		return out, err
 	}
@@ -132,13 +131,8 @@ func (s ShrinkOptions) repeatCommand(dir string) string {
 	return strings.Join(append(words, plaintext.ShellWord(dir)), " ")
 }
 
-// trialFromPlan returns a trial with a run's workload, nemesis and consistency settings. A nil
-// store means the reference store.
-func trialFromPlan(p harness.Plan, store *target.Store, checker, kind string) (*trial.Trial, error) {
-	if store == nil {
-		store = new(target.Store)
-	}
-
+// trialFromPlan returns a trial with a run's workload, nemesis and consistency settings.
+func trialFromPlan(p harness.Plan, checker, kind string) (*trial.Trial, error) {
 	w, err := reference.Workload(p.Workload)
 	if err != nil {
 		return nil, err
@@ -156,7 +150,6 @@ func trialFromPlan(p harness.Plan, store *target.Store, checker, kind string) (*
 	t, err := trial.New(trial.Options{
 		Suite:    strings.TrimSuffix(p.Suite, ShrunkSuffix) + ShrunkSuffix,
 		Workload: w,
-		Store:    *store,
 		Nemesis: func() harness.Nemesis {
 			n, _ := engine.ComposeNemeses(p.Nemesis, "", schedule.Timing{}) // validated above
 			return n

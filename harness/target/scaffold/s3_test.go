@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	stores "cartwheel/harness/target"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
@@ -38,7 +38,7 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 			continue
 		}
 		s, err := readWithoutGap(t, r)
-		if user := stores.Defaults(s.Settings)["user"]; err != nil || user != c.user {
+		if user := thirdparty.DefaultSettings(s.Settings)["user"]; err != nil || user != c.user {
 			t.Errorf("%q: got the user %q, %v; want %q", c.text, user, err, c.user)
 		}
 	}

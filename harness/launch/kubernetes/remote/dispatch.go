@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference"
 	"cartwheel/nemesis"
 )
 
@@ -23,7 +23,7 @@ type Cluster interface {
 
 // Own is the additional interface of a cluster that runs the reference store.
 type Own interface {
-	cartwheel.Attended
+	reference.Attended
 	harness.DiskFaulter
 	harness.Resizer
 	Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error

@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference"
 	"cartwheel/nemesis"
 )
 
@@ -171,7 +171,7 @@ func (p ownClusterProxy) Spares() []harness.NodeID { return slices.Clone(p.layou
 
 // Offset measures the clock in the pod, because the user's machine cannot reach the node.
 func (p ownClusterProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
-	return docker.ClockOffset(func() (time.Time, error) { return cartwheel.Wall(ctx, p, n) })
+	return docker.ClockOffset(func() (time.Time, error) { return reference.WallTime(ctx, p, n) })
 }
 
 func (p ownClusterProxy) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {

@@ -10,10 +10,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/shrink"
-	"cartwheel/harness/target"
 )
 
 // ErrHang means that a simulation did not end in time after it was cancelled.
@@ -24,7 +24,6 @@ var ErrHang = errors.New("the simulation hangs")
 type Options struct {
 	Suite    string           // name of the recorded run; default: the workload's name
 	Workload harness.Workload // must have Replay
-	Store    target.Store     // must support simulation; default [target.Own]
 	// makes a new nemesis for each run, because a nemesis has state
 	Nemesis  func() harness.Nemesis
 	GRPC     bool          // use the simulation with real gRPC
@@ -54,12 +53,6 @@ func New(o Options) (*Trial, error) {
 		o.Nemesis = func() harness.Nemesis { return nil }
 	}
 
-	if o.Store.Name == "" && o.Store.Simulate == nil {
-		o.Store = target.Own()
-	}
-	if o.Store.Simulate == nil {
-		return nil, fmt.Errorf("%s cannot be simulated", o.Store.Name)
-	}
 	if o.Workload.Replay == nil {
 		return nil, fmt.Errorf("workload %q cannot replay steps", o.Workload.Name)
 	}
@@ -157,7 +150,7 @@ func (t *Trial) runnerOptions(c shrink.Case, w harness.Workload) runner.Options 
 // simulate abandons its goroutines.
 func (t *Trial) simulate(ctx context.Context, c shrink.Case, o runner.Options) (*runner.Recording, error) {
 	tier := sim.Options{Nodes: len(c.Nodes), Seed: c.Seed, GRPC: t.o.GRPC}
-	simulated, reached := t.o.Store.Simulate(tier, o.Workload.Store)
+	simulated, reached := reference.Simulate(tier, o.Workload.Store)
 	o.Target = reached
 	newCluster := func() (*sim.Cluster, error) {
 		cluster, err := simulated()

@@ -10,11 +10,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/reference"
+
 	registercheck "cartwheel/harness/checker/register"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/shrink"
-	"cartwheel/harness/target"
 	"cartwheel/nemesis"
 	"cartwheel/workloads"
 	"cartwheel/workloads/cart"
@@ -38,7 +39,7 @@ func partition() harness.Nemesis { return new(nemesis.Partition) }
 
 func record(t *testing.T, w harness.Workload, seed uint64) *sim.Recording {
 	t.Helper()
-	newCluster, reached := target.Own().Simulate(sim.Options{Seed: seed}, w.Store)
+	newCluster, reached := reference.Simulate(sim.Options{Seed: seed}, w.Store)
 	rec, err := sim.Play(t.Context(), newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: partition(), Target: reached, Time: 8 * time.Second,
 		Rate: 20,
@@ -184,9 +185,6 @@ func TestTrialNeedsAReplayAndItsChecker(t *testing.T) {
 	w := weakRegister()
 	if _, err := New(Options{Workload: w, Checker: "convergence"}); err == nil {
 		t.Error("a checker that the workload lacks was accepted")
-	}
-	if _, err := New(Options{Workload: w, Checker: "zones", Store: target.Store{Name: "etcd"}}); err == nil {
-		t.Error("a store that cannot be simulated was accepted")
 	}
 	w.Replay = nil
 	if _, err := New(Options{Workload: w, Checker: "zones"}); err == nil {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/client/columntest"
+	"cartwheel/harness/target/thirdparty"
 )
 
 const limit = 3 * time.Second // of an operation
@@ -24,7 +24,7 @@ func (w setup) String() string { return w.store + " " + w.level + " " + w.update
 // open returns a function that runs an operation on a fixed key through n2.
 func (w setup) open(t *testing.T, workload string, o columntest.Options) func(harness.Op) harness.Op {
 	t.Helper()
-	client, err := fakeStore(t, w.store, o).Protocol.Open(t.Context(), target.Hello{
+	client, err := fakeStore(t, w.store, o).Protocol.Open(t.Context(), thirdparty.Hello{
 		Address: "n2:1", Workload: workload,
 		Settings: map[string]string{"level": w.level, "updates": w.updates},
 	})

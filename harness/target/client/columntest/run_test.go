@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/client/columntest"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // fakeStore returns a built-in store whose clients talk to a fake server with the tables of the
@@ -44,7 +45,7 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	}
 
 	if claims := store.Claims; claims != nil {
-		store.Claims = func(settings map[string]string) (target.Claims, error) {
+		store.Claims = func(settings map[string]string) (thirdparty.Claims, error) {
 			c, err := claims(settings)
 			c.Listings.Rows = false // nor has it range reads
 			return c, err
@@ -83,7 +84,7 @@ func runSuite(t *testing.T, name string, k suite.Config) (res harness.Result) {
 				return nil
 			},
 		})
-		store.Pace = nil // the fake server detects a partition at once
+		store.TimeLimits = nil // the fake server detects a partition at once
 		var err error
 		if res, err = launch.Run(t.Context(), jobOn(t, store, cluster, k)); err != nil {
 			t.Fatal(err)
@@ -154,7 +155,7 @@ func TestSearchesAreOfferedFieldsAndZones(t *testing.T) {
 			store := fakeStore(t, "cassandra", columntest.Options{})
 			if zones != "" {
 				claims := store.Claims
-				store.Claims = func(settings map[string]string) (target.Claims, error) {
+				store.Claims = func(settings map[string]string) (thirdparty.Claims, error) {
 					c, err := claims(settings)
 					c.Zones = zones
 					return c, err

@@ -19,20 +19,21 @@ import (
 	"cartwheel/harness/target/client/dynamotest"
 	"cartwheel/harness/target/client/k2v"
 	"cartwheel/harness/target/client/riak"
+	"cartwheel/harness/target/thirdparty"
 )
 
 var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
 // open returns the protocol of a store, with clients that talk to the fake server.
-func open(name string, server *dynamotest.Store) target.Protocol {
+func open(name string, server *dynamotest.Store) thirdparty.Protocol {
 	if name == "garage" {
-		return target.Clients(k2v.Abilities(), func(_ context.Context, h target.Hello) (harness.Client, error) {
+		return thirdparty.NewDriverProtocol(k2v.Abilities(), func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 			return k2v.New(k2v.Options{
 				Address: h.Address, Region: h.Settings["region"], Transport: server.Transport(server.K2V),
 			}), nil
 		})
 	}
-	return target.Clients(riak.Abilities(), func(_ context.Context, h target.Hello) (harness.Client, error) {
+	return thirdparty.NewDriverProtocol(riak.Abilities(), func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 		return riak.New(riak.Options{
 			Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
 			Transport: server.Transport(server.Riak),
@@ -112,7 +113,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 			res := runSuite(t, c.store, suite.Config{
 				Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
 				Seed: 5, Time: 30 * time.Second,
-				Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},
+				Pace: harness.TimeLimits{Notice: 3 * time.Second, Settle: 30 * time.Second},
 			}, c.mistake)
 			t.Logf("%s: %v", res.Verdict, res.Reasons)
 			for _, f := range res.Findings {

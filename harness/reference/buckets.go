@@ -1,0 +1,62 @@
+package reference
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/reference/model"
+	"cartwheel/store"
+	storenode "cartwheel/store/node"
+)
+
+// LastWriteWins is the prefix of keys for which the store keeps only the last of concurrent
+// writes. Workloads use it to show why siblings are needed, and that the checkers notice the lost
+// writes.
+const LastWriteWins = "lww/"
+
+// Owners is the prefix of keys whose requests need answers from the owners, even in sloppy
+// quorums. Workloads that use it leave all request options to the defaults of the bucket.
+const Owners = "owners/"
+
+// bucketFlags returns the buckets of a cluster that the harness starts, in the syntax of the
+// --bucket flag.
+func bucketFlags(o harness.StoreOptions) []string {
+	all := []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
+	if o.Durability != "" {
+		all = []string{":durability=all", all[0] + ",durability=all", all[1] + ",durability=all"}
+	}
+	if o.Bucket != "" {
+		all = append(all, "drawn:"+o.Bucket)
+	}
+	return all
+}
+
+// modelCluster returns the cluster's configuration for package model.
+func modelCluster(o harness.StoreOptions) model.Cluster {
+	c := model.Cluster{
+		Owners:       strings.TrimSuffix(Owners, "/"),
+		LastWrite:    strings.TrimSuffix(LastWriteWins, "/"),
+		ObjectBuffer: o.FlushAfter > 0,
+		SlowHints:    o.HintRate > 0 || o.TransferRate > 0,
+		R:            o.R,
+		W:            o.W,
+	}
+
+	var err error
+	c.Durability, err = store.ParseDurability(cmp.Or(o.Durability, "all"))
+	for _, text := range bucketFlags(o) {
+		b, parseErr := store.ParseBucket(text)
+		c.Buckets, err = append(c.Buckets, b), errors.Join(err, parseErr)
+	}
+	if err != nil {
+		panic(err) // the harness generated these strings
+	}
+	return c
+}
+
+// configureAlone configures a simulated node to start a one-node cluster, with one copy of each key.
+func configureAlone(o harness.StoreOptions) func(*storenode.Config) {
+	return func(c *storenode.Config) { c.N, c.Partitions = 1, o.Partitions }
+}
