@@ -81,7 +81,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 			if real, err := a.wantsRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
-				return a.huntOnRealNodes(c.Context(), c.Flags(), h)
+				return a.huntOnRealNodes(c.Context(), c.Flags(), &h)
 			}
 			if err := errors.Join(a.prepareSearch(c, s), h.validateAndSetDefaults(c.Flags())); err != nil {
 				return err

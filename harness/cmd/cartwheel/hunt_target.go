@@ -80,7 +80,7 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 }
 
 // huntOnRealNodes runs a hunt on real nodes. Flags that were not given have the defaults of a test.
-func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
+func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOptions) error {
 	if err := errors.Join(h.validateAndSetDefaults(f), refuseZeroFlags(f, "budget")); err != nil {
 		return err
 	}
@@ -97,14 +97,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		return fmt.Errorf("%w: --overtime needs --baseline", errUsage)
 	}
 
-	for _, o := range option.Table {
-		if o.In&(option.Sim|option.Hunt) == 0 || o.Name == "nemesis" {
-			continue
-		}
-		if flag := f.Lookup(o.Name); !flag.Changed && flag.Value.String() != o.Unset() {
-			option.SetDefault(flag, o.Unset())
-		}
-	}
+	clearSimulationDefaults(f)
 	h.Progressf = a.progressf
 	runflags.DefaultNoFaultsIfExternal(f, &h.Job)
 	if !f.Changed("shrink") {
@@ -120,7 +113,19 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
 		PlainKeys: f.Changed("unusual-keys") && !h.Job.UnusualKeys,
 	}
-	return a.runRealNodesHunt(ctx, &real, h)
+	return a.runRealNodesHunt(ctx, &real, *h)
+}
+
+// clearSimulationDefaults empties the flags that only have the default of a hunt in simulation.
+func clearSimulationDefaults(f *pflag.FlagSet) {
+	for _, o := range option.Table {
+		if o.In&(option.Sim|option.Hunt) == 0 || o.Name == "nemesis" {
+			continue
+		}
+		if flag := f.Lookup(o.Name); !flag.Changed && flag.Value.String() != o.Unset() {
+			option.SetDefault(flag, o.Unset())
+		}
+	}
 }
 
 // verdictTime is how long before its deadline a hunt stops waiting for its clean-up.
