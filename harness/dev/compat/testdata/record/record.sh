@@ -31,7 +31,8 @@ pack() {
 (cd "$work/source" && go run "$here/data.go" "$work/programs/cartwheeld" "$work/data")
 pack "$work/data" "$release/data.tar.gz"
 if [ "${2-}" = disks ]; then
-	(cd "$work/source" && go run "$here/disks.go" "$here/../../../../reference/releases/$commit.zip")
+	disks=$PWD/$(dirname "$(git ls-files 'harness/*/releases/*.zip' | head -n 1)")
+	(cd "$work/source" && go run "$here/disks.go" "$disks/$commit.zip")
 fi
 
 cp -r "$here/target" "$work/target"
