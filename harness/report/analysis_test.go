@@ -87,14 +87,14 @@ func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 
 func TestFormatting(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
-		{formatPercent(1), "100%"},
-		{formatPercent(0.99999), ">99.9%"},
-		{formatPercent(0.00001), "<0.1%"},
-		{formatPercent(0), "0%"},
-		{formatPercent(0.5), "50.0%"},
-		{groupDigits(1234567), "1\u2009234\u2009567"},
-		{groupDigits(-1234), "−1\u2009234"},
-		{groupDigits(12), "12"},
+		{FormatPercent(1), "100%"},
+		{FormatPercent(0.99999), ">99.9%"},
+		{FormatPercent(0.00001), "<0.1%"},
+		{FormatPercent(0), "0%"},
+		{FormatPercent(0.5), "50.0%"},
+		{GroupDigits(1234567), "1\u2009234\u2009567"},
+		{GroupDigits(-1234), "−1\u2009234"},
+		{GroupDigits(12), "12"},
 		{formatDuration(42 * time.Microsecond), "42 µs"},
 		{formatDuration(1234 * time.Microsecond), "1.23 ms"},
 		{formatDuration(3 * time.Second), "3.00 s"},

@@ -40,7 +40,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 }
 
 func (g anomalyGroup) title() string {
-	return formatCount(g.count, anomalykind.Singular(g.kind), anomalykind.Plural(g.kind))
+	return FormatCount(g.count, anomalykind.Singular(g.kind), anomalykind.Plural(g.kind))
 }
 
 // anomalyCount is how many anomalies a checker found; it lists only a few of each kind.
@@ -73,7 +73,7 @@ func activeFaults(res harness.Result, an *harness.Anomaly) string {
 		return "none"
 	}
 	if len(names) > faultsListedMax {
-		names = append(names[:faultsListedMax], "and "+groupDigits(len(names)-faultsListedMax)+" more")
+		names = append(names[:faultsListedMax], "and "+GroupDigits(len(names)-faultsListedMax)+" more")
 	}
 	return strings.Join(names, ", ")
 }

@@ -75,7 +75,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	}
 	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", anomalykind.Plural(kind), groupDigits(anomalies[kind]))
+		add("anomalies", anomalykind.Plural(kind), GroupDigits(anomalies[kind]))
 	}
 	add("operations", "acknowledged", outcomeCounts(res.Stats).formatAckedShare())
 	for _, where := range outsideAndInsideFaults {
@@ -128,7 +128,7 @@ func (c outcomeCounts) formatAckedShare() string {
 	if c.Total() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s, %s", groupDigits(c.OK), groupDigits(c.Total()), c.Percent())
+	return fmt.Sprintf("%s of %s, %s", GroupDigits(c.OK), GroupDigits(c.Total()), c.Percent())
 }
 
 // figureGroups are the groups of figures in the order in which they are shown.
@@ -193,7 +193,7 @@ func WriteRunComparison(w io.Writer, a, b harness.Result) error {
 		return fmt.Errorf("print comparison: %w", err)
 	}
 	if _, err := fmt.Fprintf(w, "the same in both: %s\n",
-		formatCount(same, "other setting", "other settings")); err != nil {
+		FormatCount(same, "other setting", "other settings")); err != nil {
 		return fmt.Errorf("print comparison: %w", err)
 	}
 	return nil

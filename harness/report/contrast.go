@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
 	"cartwheel/harness/finding/label"
-	"cartwheel/harness/search/seeds"
+	"cartwheel/internal/confidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -100,11 +100,11 @@ func (s Side) formatAnomalyRate(kind string) string {
 			n++
 		}
 	}
-	text := fmt.Sprintf("in %d of %s", n, formatCount(len(s.Runs), "run", "runs"))
+	text := fmt.Sprintf("in %d of %s", n, FormatCount(len(s.Runs), "run", "runs"))
 	if len(s.Runs) < label.ConfidenceRunsMin {
 		return text
 	}
-	lo, hi := seeds.Interval(n, len(s.Runs))
+	lo, hi := confidence.Interval(n, len(s.Runs))
 	return fmt.Sprintf("%s (%.0f to %.0f %%)", text, 100*lo, 100*hi)
 }
 

@@ -181,9 +181,9 @@ func replicaStateLabel(c call) string {
 	switch {
 	case len(text) <= copyRunes:
 	case len(c.done.Siblings) > 1:
-		return formatCount(len(c.done.Siblings), "sibling", "siblings")
+		return FormatCount(len(c.done.Siblings), "sibling", "siblings")
 	case sortedElements(c) != nil:
-		return formatCount(len(sortedElements(c)), "element", "elements")
+		return FormatCount(len(sortedElements(c)), "element", "elements")
 	}
 	return plaintext.Truncate(text, copyRunes)
 }

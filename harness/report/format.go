@@ -52,8 +52,8 @@ func classLabel(class string) string {
 	return class
 }
 
-// formatPercent formats a fraction. It never rounds to 100% or 0%.
-func formatPercent(share float64) string {
+// FormatPercent formats a fraction. It never rounds to 100% or 0%.
+func FormatPercent(share float64) string {
 	switch {
 	case share >= 1:
 		return "100%"
@@ -91,13 +91,13 @@ func formatSpan(start, stop time.Duration) string {
 	return fmt.Sprintf("%.2f – %.2f s", start.Seconds(), stop.Seconds())
 }
 
-// formatCount is [story.Count] with grouped digits.
-func formatCount(n int, one, many string) string {
-	return strings.Replace(story.Count(n, one, many), fmt.Sprint(n), groupDigits(n), 1)
+// FormatCount is [story.Count] with grouped digits.
+func FormatCount(n int, one, many string) string {
+	return strings.Replace(story.Count(n, one, many), fmt.Sprint(n), GroupDigits(n), 1)
 }
 
-// groupDigits groups digits by threes with thin spaces.
-func groupDigits(n int) string {
+// GroupDigits groups digits by threes with thin spaces.
+func GroupDigits(n int) string {
 	s := fmt.Sprint(n)
 	neg := strings.HasPrefix(s, "-")
 	s = strings.TrimPrefix(s, "-")

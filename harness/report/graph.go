@@ -67,10 +67,10 @@ func (a *analysis) drawCausalGraph(an harness.Anomaly) (template.HTML, string) {
 	g.selectWrites(all)
 	g.layout()
 	width, height := g.draw()
-	caption := fmt.Sprintf("All %s of the key.", formatCount(g.total, "write", "writes"))
+	caption := fmt.Sprintf("All %s of the key.", FormatCount(g.total, "write", "writes"))
 	if len(g.nodes) < g.total {
 		caption = fmt.Sprintf("%d of %s of the key: those of the evidence and their nearest neighbours. A dotted "+
-			"arrow skips some.", len(g.nodes), formatCount(g.total, "write", "writes"))
+			"arrow skips some.", len(g.nodes), FormatCount(g.total, "write", "writes"))
 	}
 	return g.d.finish(width, height, "graph", "causal graph of key "+an.Key), caption
 }

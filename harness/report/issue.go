@@ -111,9 +111,9 @@ func (i Issue) writeSetup(b *strings.Builder) {
 		item("Seeded bug", i.escapeInline(p.Mutant))
 	}
 
-	item("Cluster", i.escapeInline(formatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.World)+")"))
+	item("Cluster", i.escapeInline(FormatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.World)+")"))
 	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d have an "+
-		"unknown outcome", i.escapeInline(p.Workload), formatCount(p.Concurrency, "client", "clients"), p.Time,
+		"unknown outcome", i.escapeInline(p.Workload), FormatCount(p.Concurrency, "client", "clients"), p.Time,
 		s.OK, s.Fail, s.Info))
 	item("Reported with", i.escapeInline(i.Program))
 }

@@ -348,7 +348,7 @@ func (l *lamportDiagram) formatVersions(vs []harness.Sibling) string {
 func (l *lamportDiagram) omissionNote(lines []trace.Line) string {
 	var b strings.Builder
 	if l.omitted > 0 {
-		more := formatCount(l.omitted, "more message about this key is", "more messages about this key are")
+		more := FormatCount(l.omitted, "more message about this key is", "more messages about this key are")
 		fmt.Fprintf(&b, "%s not drawn. ", more)
 	}
 	for _, m := range lines {

@@ -24,7 +24,7 @@ func loggedEventRows(events []harness.LoggedEvent) (rows []loggedEventRow) {
 			return cmp.Or(cmp.Compare(e.Under[b], e.Under[a]), cmp.Compare(a, b))
 		})
 		for i, kind := range kinds {
-			kinds[i] = fmt.Sprintf("%s %s", kind, groupDigits(e.Under[kind]))
+			kinds[i] = fmt.Sprintf("%s %s", kind, GroupDigits(e.Under[kind]))
 		}
 		row := loggedEventRow{LoggedEvent: e, Causes: strings.Join(kinds, ", ")}
 		if e.Log != "" {
@@ -35,8 +35,8 @@ func loggedEventRows(events []harness.LoggedEvent) (rows []loggedEventRow) {
 	return rows
 }
 
-// loggedEventsText returns a line that says which events occurred, or "" if none was looked for.
-func loggedEventsText(events []harness.LoggedEvent) string {
+// LoggedEventsText returns a line that says which events occurred, or "" if none was looked for.
+func LoggedEventsText(events []harness.LoggedEvent) string {
 	if len(events) == 0 {
 		return ""
 	}

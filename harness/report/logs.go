@@ -209,7 +209,7 @@ func dataArchives(dir string) (all []namedValue) {
 	entries, _ := os.ReadDir(filepath.Join(dir, "data")) // most runs have none
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil {
-			all = append(all, namedValue{e.Name(), groupDigits(int(info.Size()+999)/1000) + " KB"})
+			all = append(all, namedValue{e.Name(), GroupDigits(int(info.Size()+999)/1000) + " KB"})
 		}
 	}
 	return all

@@ -235,12 +235,12 @@ func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 	}
 
 	tiles := []summaryTile{
-		{groupDigits(p.Stats.Total()), "operations", ""},
+		{GroupDigits(p.Stats.Total()), "operations", ""},
 		{p.Stats.Percent(), "acknowledged", ""},
 	}
 	if !p.isLive() {
 		tiles = append(tiles, summaryTile{
-			groupDigits(anomalies), "violations", colour(anomalies == 0 || a.res.Found()),
+			GroupDigits(anomalies), "violations", colour(anomalies == 0 || a.res.Found()),
 		})
 	}
 
@@ -255,7 +255,7 @@ func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 		tiles = append(tiles, summaryTile{p.Avail[1].All.Percent(), "acknowledged during faults", ""})
 	}
 	if n := len(p.Siblings); n > 0 {
-		tiles = append(tiles, summaryTile{groupDigits(p.Siblings[n-1].Siblings), "most siblings in a read", ""})
+		tiles = append(tiles, summaryTile{GroupDigits(p.Siblings[n-1].Siblings), "most siblings in a read", ""})
 	}
 	return tiles
 }
@@ -349,7 +349,7 @@ func (a *analysis) evidenceInvocations(an harness.Anomaly) []int {
 
 func figureText(v float64) string {
 	if v == float64(int64(v)) {
-		return groupDigits(int(v))
+		return GroupDigits(int(v))
 	}
 	return fmt.Sprintf("%.4g", v)
 }

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -16,11 +17,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/dev/browsertest"
 )
-
-// hostileText would become an element, and write to the console, if a page did not escape it.
-const hostileText = `"></script><img src=x onerror="console.error('markup')">`
 
 func writeFile(t *testing.T, path string, data []byte) {
 	t.Helper()
@@ -56,7 +54,7 @@ func scenarioHistory() (h []harness.Op) {
 	return h
 }
 
-// writeExampleResults returns a results folder with a job, its runs, and a hunt.
+// writeExampleResults returns a results folder with a job and its runs.
 func writeExampleResults(t *testing.T) string {
 	t.Helper()
 	results, f := t.TempDir(), newFixture()
@@ -72,32 +70,26 @@ func writeExampleResults(t *testing.T) string {
 
 	failing := f.result()
 	failing.Started, failing.Plan.Nemesis = time.Unix(3, 0), "partition=halves+minority+isolate+bridge,pause=coordinator"
-	failing.Reasons[0] += hostileText
-	failing.Faults[0].Fault.Name += hostileText
+	failing.Reasons[0] += browsertest.HostileText
+	failing.Faults[0].Fault.Name += browsertest.HostileText
 	for i := range f.lines {
-		f.lines[i].Element += hostileText
+		f.lines[i].Element += browsertest.HostileText
 	}
-	writeFile(t, filepath.Join(results, "failing/logs/n1.log"), []byte("started\n"+hostileText+"\n"))
+	writeFile(t, filepath.Join(results, "failing/logs/n1.log"), []byte("started\n"+browsertest.HostileText+"\n"))
 	writeFile(t, filepath.Join(results, "failing/logs/n1.log.times"), []byte("1\n3\n"))
 	writeFile(t, filepath.Join(results, "failing/logs/n2.log"), []byte("started too\n"))
 	writeFile(t, filepath.Join(results, "failing/logs/n2.log.times"), []byte("2\n"))
 	writeRunWithReport(t, filepath.Join(results, "failing"), failing, f.lines)
 
-	found := hunt.Group{Kind: hunt.Kind{What: hostileText}, Count: 3, Says: hostileText}
-	err := errors.Join(
-		WriteHuntPage(results, hunt.Result{
-			Plan: hunt.Plan{Seeds: 10}, Verdict: harness.Invalid, Tally: hunt.Tally{Seeds: 10, Failures: 3},
-			Groups: []hunt.Group{found},
-		}),
-		WriteJob(results, Job{
-			Command: "make test-partition", Ended: time.Unix(4, 0), Summary: []string{"1 passed, 1 failed."},
-			Failures: []JobFailure{{Lines: []string{"FAILED: cart", hostileText}, Page: "failing/index.html"}},
-			Groups: []SpecGroup{{Title: "Siblings", Specs: []JobSpec{{
-				Name: "cart", Sentence: "no add is lost",
-				Simulated: SpecRun{Outcome: "valid", Page: "valid/index.html"},
-				Real:      SpecRun{Outcome: "FAILED", Failed: true, Page: "failing/index.html"},
-			}}}},
-		}))
+	err := WriteJob(results, Job{
+		Command: "make test-partition", Ended: time.Unix(4, 0), Summary: []string{"1 passed, 1 failed."},
+		Failures: []JobFailure{{Lines: []string{"FAILED: cart", browsertest.HostileText}, Page: "failing/index.html"}},
+		Groups: []SpecGroup{{Title: "Siblings", Specs: []JobSpec{{
+			Name: "cart", Sentence: "no add is lost",
+			Simulated: SpecRun{Outcome: "valid", Page: "valid/index.html"},
+			Real:      SpecRun{Outcome: "FAILED", Failed: true, Page: "failing/index.html"},
+		}}}},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,74 +97,70 @@ func writeExampleResults(t *testing.T) string {
 }
 
 func TestPagesInABrowser(t *testing.T) {
-	browser, results := startBrowser(t), writeExampleResults(t)
-	hostileLiteral, _ := json.Marshal(hostileText)
-	showsHostileText := "document.body.textContent.includes(" + string(hostileLiteral) + ")"
-	open := func(t *testing.T, page string) tab { return openTab(browser, t, "file://"+results+"/"+page) }
+	browser, results := browsertest.Start(t), writeExampleResults(t)
+	open := func(t *testing.T, page string) browsertest.Tab {
+		return browsertest.Open(browser, t, "file://"+results+"/"+page)
+	}
 
 	t.Run("job", func(t *testing.T) {
 		page := open(t, IndexFile)
-		page.expect(`text("h1")`, "failed 1 passed, 1 failed.")
-		page.expect(`text("#failures h3, .specs tbody th, .specs td")`, "FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
-		page.expect(showsHostileText, "true")
-		page.expectSoundPage()
+		page.Expect(`text("h1")`, "failed 1 passed, 1 failed.")
+		page.Expect(`text("#failures h3, .specs tbody th, .specs td")`, "FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
+		page.ExpectHostileText()
+		page.ExpectIntactPage()
 
-		page.run(`all(".specs a.invalid")[0].click()`)
-		page.await(`all("#proof").length`)
+		page.Run(`all(".specs a.invalid")[0].click()`)
+		page.Await(`all("#proof").length`)
 	})
 
 	t.Run("filter", func(t *testing.T) {
 		page := open(t, IndexFile)
-		page.run(`all("a.tile.good")[0].click()`)
-		page.await(`text(".runs .pill") === "valid|valid"`)
-		page.expect(`all("#job").length`, "0")
+		page.Run(`all("a.tile.good")[0].click()`)
+		page.Await(`text(".runs .pill") === "valid|valid"`)
+		page.Expect(`all("#job").length`, "0")
 	})
 
 	t.Run("comparison", func(t *testing.T) {
 		page := open(t, IndexFile)
-		page.run(`all(".runs input").slice(0, 2).forEach(box => box.click())`)
-		page.do(chromedp.Reload()) // the URL keeps the choice
-		page.expect(`text("#compare thead a")`, "cart, seed 4711|scenario, seed 2")
-		page.expect(`all("#compare .differs").some(row => row.textContent === "≠ verdictinvalidvalid")`, "true")
+		page.Run(`all(".runs input").slice(0, 2).forEach(box => box.click())`)
+		page.Do(chromedp.Reload()) // the URL keeps the choice
+		page.Expect(`text("#compare thead a")`, "cart, seed 4711|scenario, seed 2")
+		page.Expect(`all("#compare .differs").some(row => row.textContent === "≠ verdictinvalidvalid")`, "true")
 	})
 
 	t.Run("animation", func(t *testing.T) {
 		page := open(t, "valid/index.html")
-		page.expect(`all("#play .member").length + " nodes, cut: " + all("#play .cut").length`, "5 nodes, cut: 0")
+		page.Expect(`all("#play .member").length + " nodes, cut: " + all("#play .cut").length`, "5 nodes, cut: 0")
 
-		page.run(`(all("#play input")[0].value = 5000, all("#play input")[0].dispatchEvent(new Event("input")))`)
-		page.expect(`all("#play .cut").length`, "6")
+		page.Run(`(all("#play input")[0].value = 5000, all("#play input")[0].dispatchEvent(new Event("input")))`)
+		page.Expect(`all("#play .cut").length`, "6")
 
-		page.run(`all("#play button")[0].click()`)
-		page.await(`all("#play input")[0].value > 5100`)
+		page.Run(`all("#play button")[0].click()`)
+		page.Await(`all("#play input")[0].value > 5100`)
 	})
 
 	t.Run("failing run", func(t *testing.T) {
 		page := open(t, "failing/index.html")
-		page.expect(`text("h1 .verdict")`, "invalid")
-		page.expect(showsHostileText, "true")
+		page.Expect(`text("h1 .verdict")`, "invalid")
+		page.ExpectHostileText()
 	})
 
 	t.Run("scenario", func(t *testing.T) {
 		page := open(t, "scenario/index.html")
-		page.expect(`text("header .title")`, "reads restore a replica")
-		page.expect(`text("#steps td:nth-child(2), #steps td:nth-child(6)")`, "put milk||get-local|milk")
-	})
-
-	t.Run("hunt", func(t *testing.T) {
-		open(t, HuntPageFile).expect(showsHostileText, "true")
+		page.Expect(`text("header .title")`, "reads restore a replica")
+		page.Expect(`text("#steps td:nth-child(2), #steps td:nth-child(6)")`, "put milk||get-local|milk")
 	})
 
 	t.Run("logs", func(t *testing.T) {
 		const lines = `text("#rows .row:not([class*=is-]) span:last-child")`
 		page := open(t, "failing/logs.html")
-		page.await(showsHostileText)
+		page.Await("document.body.textContent.includes(" + strconv.Quote(browsertest.HostileText) + ")")
 
-		page.run(`(all("#text")[0].value = "started", all("#text")[0].dispatchEvent(new Event("input")))`)
-		page.await(lines + ` === "started|started too"`)
+		page.Run(`(all("#text")[0].value = "started", all("#text")[0].dispatchEvent(new Event("input")))`)
+		page.Await(lines + ` === "started|started too"`)
 
-		page.run(`all("#logs input")[0].click()`)
-		page.await(lines + ` === "started too"`)
+		page.Run(`all("#logs input")[0].click()`)
+		page.Await(lines + ` === "started too"`)
 	})
 
 	t.Run("serve", func(t *testing.T) {
@@ -192,14 +180,14 @@ func TestPagesInABrowser(t *testing.T) {
 		writeFile(t, filepath.Join(dir, "verdict.json"), running)
 		writeFile(t, filepath.Join(dir, historyFile), history.Bytes())
 
-		page := openTab(browser, t, server.URL)
-		page.expect(`all("#job").length`, "0") // a run is newer than the job
-		page.run(`all(".runs a.unknown")[0].click()`)
-		page.await(`text(".so-far") === "Checkers: nothing found."`)
+		page := browsertest.Open(browser, t, server.URL)
+		page.Expect(`all("#job").length`, "0") // a run is newer than the job
+		page.Run(`all(".runs a.unknown")[0].click()`)
+		page.Await(`text(".so-far") === "Checkers: nothing found."`)
 
 		if err := Write(dir, f.result(), f.lines); err != nil {
 			t.Fatal(err)
 		}
-		page.await(`document.readyState === "complete" && text("h1 .verdict") === "invalid"`)
+		page.Await(`document.readyState === "complete" && text("h1 .verdict") === "invalid"`)
 	})
 }

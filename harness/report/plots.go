@@ -122,7 +122,7 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	marks := map[harness.Kind]string{harness.OK: "◆", harness.Info: "▲", harness.Fail: "✕"}
 	for _, kind := range outcomeKinds() {
 		p.Add(clouds[kind])
-		label := fmt.Sprintf("%s %s", kind, groupDigits(clouds[kind].count))
+		label := fmt.Sprintf("%s %s", kind, GroupDigits(clouds[kind].count))
 		s.legend = append(s.legend, legendEntry{marks[kind], outcomeColorRole(kind).name, label})
 	}
 
@@ -232,7 +232,7 @@ func (b timeBuckets) describeWidth() string {
 	if b.width == 1 {
 		return "each second"
 	}
-	return fmt.Sprintf("each %s seconds", groupDigits(int(b.width)))
+	return fmt.Sprintf("each %s seconds", GroupDigits(int(b.width)))
 }
 
 func (a *analysis) siblingPlot() unrenderedPlot {

@@ -269,7 +269,7 @@ func (t countAxisTicks) Ticks(lo, _ float64) []plot.Tick {
 func roundTicks(lo, hi, step float64) []plot.Tick {
 	var ticks []plot.Tick
 	for v := math.Ceil(lo/step) * step; v <= hi+step/1e6; v += step {
-		ticks = append(ticks, plot.Tick{Value: v, Label: groupDigits(int(math.Round(v)))})
+		ticks = append(ticks, plot.Tick{Value: v, Label: GroupDigits(int(math.Round(v)))})
 	}
 	return ticks
 }

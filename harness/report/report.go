@@ -68,7 +68,7 @@ func WriteFromBatchedHistory(dir string, res harness.Result, h *batch.History) e
 	p.Logs, logsErr = writeLogsPage(dir, res, a.ops)
 	logsErr = errors.Join(logsErr, p.addLogExcerpts(dir, a))
 	p.Data = dataArchives(dir)
-	page, err := renderTemplate("page.html", p)
+	page, err := RenderPage(templateFiles, "page.html", p)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}

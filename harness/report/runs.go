@@ -215,10 +215,10 @@ func formatVerdictCounts(runs []runRow) string {
 	var parts []string
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
 		if n := countClass(runs, c); n > 0 {
-			parts = append(parts, groupDigits(n)+" "+classLabel(c))
+			parts = append(parts, GroupDigits(n)+" "+classLabel(c))
 		}
 	}
-	return formatCount(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
+	return FormatCount(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
 }
 
 // Store names the store and its version.
@@ -281,5 +281,5 @@ func WriteRunList(results string) (err error) {
 
 	page := newRunListPage(filepath.Base(results), runs, "")
 	page.Job = readCurrentJob(os.DirFS(results), runs)
-	return writePage(file, "runs.html", page)
+	return WritePage(file, templateFiles, "runs.html", page)
 }

@@ -46,7 +46,7 @@ func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 	got := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
 		"≠ workload cart cart-lww", "≠ verdict valid expected failure",
-		"≠ lost writes – " + groupDigits(1234), "≠ divergent keys – 1",
+		"≠ lost writes – " + GroupDigits(1234), "≠ divergent keys – 1",
 		"outside faults 90 of 100, 90.0% 90 of 100, 90.0%",
 		"inside faults 1 of 2, 50.0% 1 of 2, 50.0%",
 		"p50 1.00 ms 1.00 ms", "p99 1.00 s 1.00 s", "p99.9 60.00 s 60.00 s",
@@ -121,7 +121,7 @@ func TestThousandRunsFitIntoAPage(t *testing.T) {
 		})
 	}
 
-	page, err := renderTemplate("runs.html", newRunListPage("results", runs, ""))
+	page, err := RenderPage(templateFiles, "runs.html", newRunListPage("results", runs, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

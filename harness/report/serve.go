@@ -41,7 +41,7 @@ func Handler(results string) (http.Handler, error) {
 
 		list := newRunListPage(results, runs, r.FormValue("verdict"))
 		list.Job = readCurrentJob(root.FS(), runs)
-		page, err := renderTemplate("runs.html", list)
+		page, err := RenderPage(templateFiles, "runs.html", list)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -111,7 +111,7 @@ func serveRunInProgress(w http.ResponseWriter, res harness.Result, ops *batch.Hi
 		return err
 	}
 
-	page, err := renderTemplate("page.html", p)
+	page, err := RenderPage(templateFiles, "page.html", p)
 	if err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	_, page, _ := get("/")
 	for _, want := range []string{
 		`href="a/"`, `href="hunt/M14/b/"`, `href="c/"`, "partition", "2026-11-22 21:04:09",
-		"nothing was &lt;found&gt;", groupDigits(1234), "unexpected end of JSON",
+		"nothing was &lt;found&gt;", GroupDigits(1234), "unexpected end of JSON",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the index has no %q", want)

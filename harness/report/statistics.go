@@ -31,7 +31,7 @@ func (c outcomeCounts) Percent() string {
 	if c.Total() == 0 {
 		return "–"
 	}
-	return formatPercent(float64(c.OK) / float64(c.Total()))
+	return FormatPercent(float64(c.OK) / float64(c.Total()))
 }
 
 // A latencyRow is a line of the latency table: acknowledged calls of one function.
@@ -180,7 +180,7 @@ func (a *analysis) siblingHistogram() []siblingHistogramBar {
 	out := make([]siblingHistogramBar, 0, len(counts))
 	for n, reads := range counts {
 		out = append(out, siblingHistogramBar{
-			n, reads, formatPercent(float64(reads) / float64(total)),
+			n, reads, FormatPercent(float64(reads) / float64(total)),
 			max(1, 100*reads/most),
 		})
 	}

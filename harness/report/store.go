@@ -16,7 +16,7 @@ func WriteStorePage(dir string, s any, name string, terms harness.Terms) error {
 	for _, c := range harness.Claims() {
 		meanings[c.Promise] = c.Doc
 	}
-	return writePage(filepath.Join(dir, storePageFile), storePageFile, struct {
+	return WritePage(filepath.Join(dir, storePageFile), templateFiles, storePageFile, struct {
 		Store    any
 		Called   string
 		Terms    harness.Terms

@@ -5,6 +5,7 @@ import (
 	"embed"
 	"fmt"
 	"html/template"
+	"io/fs"
 	"strings"
 
 	"cartwheel/harness/finding/anomalykind"
@@ -15,19 +16,19 @@ import (
 //go:embed *.html style.css play.js runs.js
 var templateFiles embed.FS
 
-// writePage fills a template, and replaces a file with the page.
-func writePage(path, name string, data any) error {
-	page, err := renderTemplate(name, data)
+// WritePage fills a template, and replaces a file with the page.
+func WritePage(path string, files fs.FS, name string, data any) error {
+	page, err := RenderPage(files, name, data)
 	if err != nil {
 		return err
 	}
 	return writeFileAtomically(path, page)
 }
 
-// renderTemplate returns the page that a template makes of data. html/template escapes markup; this
+// RenderPage returns the page that a template makes of data. html/template escapes markup; this
 // also escapes the characters that would hide or reorder text.
-func renderTemplate(name string, data any) ([]byte, error) {
-	t, err := parseTemplate(name)
+func RenderPage(files fs.FS, name string, data any) ([]byte, error) {
+	t, err := parseTemplate(files, name)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +39,9 @@ func renderTemplate(name string, data any) ([]byte, error) {
 	return page.Bytes(), nil
 }
 
-// parseTemplate reads a page's template.
-func parseTemplate(name string) (*template.Template, error) {
+// parseTemplate reads a page's template from files, and adds the functions and the parts that all
+// pages share.
+func parseTemplate(files fs.FS, name string) (*template.Template, error) {
 	style, err := templateFiles.ReadFile("style.css")
 	if err != nil {
 		return nil, fmt.Errorf("read style: %w", err)
@@ -57,7 +59,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"script":    func() template.JS { return template.JS(script) },
 		"short":     formatDuration,
 		"instant":   formatInstant,
-		"thousands": groupDigits,
+		"thousands": GroupDigits,
 		"join":      strings.Join,
 		"clip":      plaintext.Truncate,
 		"word":      classLabel,
@@ -67,8 +69,10 @@ func parseTemplate(name string) (*template.Template, error) {
 
 		"loggedEventRows": loggedEventRows,
 		"claimClass":      claimClass,
-	}).ParseFS(templateFiles, name, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html",
-		"job.html")
+	}).ParseFS(templateFiles, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html", "job.html")
+	if err == nil {
+		t, err = t.ParseFS(files, name)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}

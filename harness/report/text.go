@@ -35,7 +35,7 @@ func WriteText(w io.Writer, res harness.Result) error {
 	}
 
 	t.writeEvents(res.Events)
-	if text := loggedEventsText(res.Logged); text != "" {
+	if text := LoggedEventsText(res.Logged); text != "" {
 		t.line("%s", text)
 	}
 	if res.Plan.Repeat != "" {
@@ -69,8 +69,8 @@ func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, testing %s on %s, %s, %s, load %v, %s",
 		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p.World),
-		formatCount(len(p.Nodes), "node", "nodes"),
-		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
+		FormatCount(len(p.Nodes), "node", "nodes"),
+		FormatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
 		t.line("  %-4s %-26s %-16s %s",
 			f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
@@ -176,13 +176,13 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 	p, s := res.Plan, res.Stats
 	switch {
 	case p.World == "" && p.Suite != "":
-		t.line("checked as %s: %s, %v", p.Suite, formatCount(p.Concurrency, "client", "clients"), p.Time)
+		t.line("checked as %s: %s, %v", p.Suite, FormatCount(p.Concurrency, "client", "clients"), p.Time)
 	case p.Suite == "":
 		t.line("the plan is not known; the history shows %s, %s, load %v",
-			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time)
+			FormatCount(len(p.Nodes), "node", "nodes"), FormatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
 		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p.World), p.Seed,
-			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"),
+			FormatCount(len(p.Nodes), "node", "nodes"), FormatCount(p.Concurrency, "client", "clients"),
 			p.Time, storeOptions(p))
 	}
 
@@ -244,7 +244,7 @@ func (t *textWriter) writeEvidence(res harness.Result, an *harness.Anomaly, core
 		ops += fmt.Sprintf(" and %d more", len(an.Ops)-counterexampleLinesMax)
 	}
 	if hasLongCounterexample(*an) {
-		t.line("     counterexample: %s of the history: %s", formatCount(len(an.Ops), "line", "lines"), ops)
+		t.line("     counterexample: %s of the history: %s", FormatCount(len(an.Ops), "line", "lines"), ops)
 		return
 	}
 	if ops != "" {
@@ -256,7 +256,7 @@ func (t *textWriter) writeEvidence(res harness.Result, an *harness.Anomaly, core
 		if res.Dir != "" {
 			file = ", " + filepath.Join(res.Dir, counterexampleFile(core))
 		}
-		t.line("     counterexample: %s of the history%s", formatCount(len(an.Core), "line", "lines"), file)
+		t.line("     counterexample: %s of the history%s", FormatCount(len(an.Core), "line", "lines"), file)
 	}
 }
 

@@ -59,7 +59,7 @@ func (a *analysis) visibilityPlot() (unrenderedPlot, bool) {
 		title:   "Visibility of acknowledged writes",
 		plot:    p,
 		caption: "The share of gets that saw a key's newest acknowledged write, by the time since its acknowledgement.",
-		legend:  []legendEntry{{"━", roleMean.name, fmt.Sprintf("measured on %s gets", groupDigits(int(reads)))}},
+		legend:  []legendEntry{{"━", roleMean.name, fmt.Sprintf("measured on %s gets", GroupDigits(int(reads)))}},
 	}
 
 	if n, r, w := a.figureNamed("predicted_n"), a.figureNamed("predicted_r"), a.figureNamed("predicted_w"); !math.IsNaN(

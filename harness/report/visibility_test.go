@@ -20,7 +20,7 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 	}}}, batch.Of(nil))
 
 	p, ok := a.visibilityPlot()
-	if !ok || p.plot.X.Max != 3 || p.legend[0].Label != "measured on "+groupDigits(1010)+" gets" {
+	if !ok || p.plot.X.Max != 3 || p.legend[0].Label != "measured on "+GroupDigits(1010)+" gets" {
 		t.Fatalf("drawn %t, %+v to %v; want 1010 gets drawn to 3", ok, p.legend, p.plot.X.Max)
 	}
 	if first := p.plot.X.Tick.Marker.Ticks(0, 3)[0].Label; first != "4 ms" {

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 	"cartwheel/harness/search/program"
 	"cartwheel/store/build"
 )
@@ -79,7 +80,7 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 		runner.PointLatest(filepath.Clean(h.Folder))
 		// With this link, latest/index.html opens the hunt's report, as it opens the report of a
 		// single test. The error is ignored, because the link may exist already.
-		_ = os.Symlink(report.HuntPageFile, filepath.Join(h.Folder, report.IndexFile))
+		_ = os.Symlink(huntreport.PageFile, filepath.Join(h.Folder, report.IndexFile))
 	}
 
 	image := p.Plan.Image

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/seeds"
+	"cartwheel/internal/confidence"
 )
 
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result
@@ -74,7 +75,7 @@ func (s Search) printSummary(r *hunt.Result, ranTwice int, cpu time.Duration) {
 		s.Print("  %s", problem)
 	}
 	if decided := t.Seeds - t.Unknown; decided >= label.ConfidenceRunsMin {
-		lo, hi := seeds.Interval(t.Failures, decided)
+		lo, hi := confidence.Interval(t.Failures, decided)
 		s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
 	}
 

@@ -143,3 +143,14 @@ func isControl(r rune) bool {
 	}
 	return r >= 0xfffe || unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
 }
+
+// PrefixLines returns each text that is not empty, between a prefix and a line break.
+func PrefixLines(prefix string, texts ...string) string {
+	var b strings.Builder
+	for _, text := range texts {
+		if text != "" {
+			b.WriteString(prefix + text + "\n")
+		}
+	}
+	return b.String()
+}

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 	"cartwheel/internal/interrupt"
 )
 
@@ -51,8 +52,8 @@ func (a *app) setVerdictAndWriteCIFiles(r *hunt.Result) error {
 	}
 	a.verdict = r.Verdict
 	a.printNextStepAfterHunt(*r)
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteHuntJUnit, *r),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.WriteHuntMarkdown, *r))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, huntreport.WriteJUnit, *r),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, huntreport.WriteMarkdown, *r))
 }
 
 // writeCIFiles writes the CI files, unless there was no run.

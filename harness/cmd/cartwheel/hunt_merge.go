@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 )
 
 func (a *app) mergeCommand() *cobra.Command {
@@ -44,10 +44,10 @@ func (a *app) mergeHuntParts(folder string, unknownOK bool) error {
 		return err
 	}
 	a.verdict, r.Folder, r.Program = r.Verdict, folder, programName(os.Args[0])
-	a.print("%s", report.HuntText(r))
-	if err := report.WriteHuntPage(folder, r); err != nil {
+	a.print("%s", huntreport.Text(r))
+	if err := huntreport.WritePage(folder, r); err != nil {
 		return err
 	}
-	a.print("report: %s", filepath.Join(folder, report.HuntPageFile))
+	a.print("report: %s", filepath.Join(folder, huntreport.PageFile))
 	return a.setVerdictAndWriteCIFiles(&r)
 }

@@ -15,8 +15,8 @@ import (
 
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
-	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 	"cartwheel/harness/search/realnodes"
 	"cartwheel/internal/interrupt"
 )
@@ -183,7 +183,7 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 func (a *app) saveHuntSoFar(folder string, unknownOK bool) {
 	if r, err := hunt.Merge(folder, unknownOK); err == nil {
 		r.Folder, r.Program = folder, programName(os.Args[0])
-		_ = report.WriteHuntPage(folder, r)
-		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteHuntJUnit, r)
+		_ = huntreport.WritePage(folder, r)
+		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, huntreport.WriteJUnit, r)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/seeds"
+	"cartwheel/internal/confidence"
 )
 
 // repeatTest runs a test several times and prints how often it failed. On real machines a seed
@@ -73,7 +73,7 @@ func (a *app) printFailureRate(verdicts []harness.Verdict, planned int) {
 	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
 		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord)
 	if known >= label.ConfidenceRunsMin {
-		lo, hi := seeds.Interval(failed, known)
+		lo, hi := confidence.Interval(failed, known)
 		a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+
 			"unknown ones left out", 100*lo, 100*hi)
 	}

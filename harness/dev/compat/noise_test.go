@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"cartwheel/harness/dev/noisetest"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 )
 
 // Once a stored run has been read, nothing depends on the sentences of its release.
@@ -70,7 +70,7 @@ func mergeHunt(t *testing.T, folder string) huntOutcome {
 }
 
 func describeHunt(r hunt.Result) huntOutcome {
-	text := report.HuntText(r)
+	text := huntreport.Text(r)
 	outcome := huntOutcome{Result: r, Label: labelPattern.FindString(text)}
 	if m := advicePattern.FindStringSubmatch(text); m != nil {
 		outcome.Advice = m[1]

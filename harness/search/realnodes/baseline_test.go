@@ -10,8 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -178,7 +178,7 @@ func TestBudgetDoesNotEndProof(t *testing.T) {
 
 			r, out := s.hunt(t, h, "none", 1)
 
-			if got := report.HuntText(r); !strings.Contains(strings.Split(got, "\n")[0], want) {
+			if got := huntreport.Text(r); !strings.Contains(strings.Split(got, "\n")[0], want) {
 				t.Errorf("with an overtime of %v: got the result below, want %q\n%s\n%s", overtime, want, out, got)
 			}
 		})

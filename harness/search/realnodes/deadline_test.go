@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
-	"cartwheel/harness/report"
+	"cartwheel/harness/search/huntreport"
 )
 
 func TestLastRunOfAHuntGetsItsTimeToConverge(t *testing.T) {
@@ -42,7 +42,7 @@ func TestLastRunOfAHuntGetsItsTimeToConverge(t *testing.T) {
 
 				took := time.Since(began)
 				if r.Verdict != c.want || r.Tally.Cut > 0 || c.deadline > 0 && took > c.deadline {
-					t.Errorf("got the result below after %v, want %s\n%s\n%s", took, c.want, out, report.HuntText(r))
+					t.Errorf("got the result below after %v, want %s\n%s\n%s", took, c.want, out, huntreport.Text(r))
 				}
 			})
 		})
@@ -59,7 +59,7 @@ func TestBudgetAndDeadlineEndALongLoad(t *testing.T) {
 			took := time.Since(began)
 			if r.Verdict != harness.Valid || r.Tally.Thin != 1 || took > max(h.Budget, h.Deadline) {
 				t.Errorf("got the result below after %v, want a valid run and a shortened one\n%s\n%s",
-					took, out, report.HuntText(r))
+					took, out, huntreport.Text(r))
 			}
 		})
 	}

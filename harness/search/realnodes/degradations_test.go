@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/huntreport"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -75,7 +75,7 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 
 					r, out := s.hunt(t, h, c.nemesis, 1)
 
-					text := report.HuntText(r)
+					text := huntreport.Text(r)
 					isShown := strings.HasPrefix(text, "REGRESSION: "+c.want) && strings.Contains(text, " NEW")
 					if r.Verdict != want || want == harness.Invalid && !isShown {
 						t.Errorf("got the result below, want %s, or %q if invalid\n%s\n%s", want, c.want, out, text)
@@ -99,7 +99,7 @@ func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 				t.Errorf("%s has passed %d runs, want %d", workload, got, want)
 			}
 		}
-		if text := report.HuntText(r); r.Verdict != harness.Valid || !strings.Contains(text, "bad request") {
+		if text := huntreport.Text(r); r.Verdict != harness.Valid || !strings.Contains(text, "bad request") {
 			t.Errorf("got the result below, want a valid one with the store's error\n%s\n%s", out, text)
 		}
 	})
@@ -121,7 +121,7 @@ func TestAcceptedDegradationPassesAndIsListed(t *testing.T) {
 
 		r, out := s.hunt(t, h, "none", 1)
 
-		if text := report.HuntText(r); r.Verdict != harness.Valid || !strings.Contains(text, "known: "+name) {
+		if text := huntreport.Text(r); r.Verdict != harness.Valid || !strings.Contains(text, "known: "+name) {
 			t.Errorf("got the result below, want a valid one that lists the known failure\n%s\n%s", out, text)
 		}
 	})

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/harness/search/huntreport"
 )
 
 func newShortHunt(folder string) *Hunt {
@@ -25,7 +26,7 @@ func TestInterruptedHuntReportsANodeThatDoesNotServe(t *testing.T) {
 		s.restarting = time.Hour
 
 		r, out, _ := s.huntUntil(t.Context(), t, newShortHunt(folder), "kill=one", 1, want)
-		text := report.HuntText(r)
+		text := huntreport.Text(r)
 		if r.Verdict != harness.Unknown || len(r.Groups) != 1 ||
 			!strings.Contains(text, want) || !strings.Contains(text, "connection refused") {
 			t.Fatalf("got the result below, want the node with its error\n%s\n%s", out, text)
@@ -59,7 +60,7 @@ func TestHuntNamesTheNodeForWhichItWaits(t *testing.T) {
 				s.servesAt.Store(time.Now().Add(c.starting).UnixNano())
 
 				r, out := s.hunt(t, h, "kill=one", 1)
-				text := report.HuntText(r)
+				text := huntreport.Text(r)
 				if r.Verdict != c.want || !strings.Contains(out, c.line) ||
 					strings.Contains(text, "connection refused") == (c.want == harness.Valid) {
 					t.Errorf("got the result below, want %s after the line %q\n%s\n%s", c.want, c.line, out, text)

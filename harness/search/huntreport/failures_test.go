@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"errors"
@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/dev/noisetest"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/verdict/failure"
 )
@@ -79,11 +80,11 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 func huntReports(t *testing.T, r hunt.Result) []string {
 	t.Helper()
 	var summary, xml strings.Builder
-	page, err := renderTemplate(HuntPageFile, huntPage{r})
-	if err := errors.Join(err, WriteHuntMarkdown(&summary, r), WriteHuntJUnit(&xml, r)); err != nil {
+	page, err := report.RenderPage(templateFile, PageFile, huntPage{r})
+	if err := errors.Join(err, WriteMarkdown(&summary, r), WriteJUnit(&xml, r)); err != nil {
 		t.Fatal(err)
 	}
-	return []string{string(page), HuntText(r), summary.String(), xml.String()}
+	return []string{string(page), Text(r), summary.String(), xml.String()}
 }
 
 func expectInOrder(t *testing.T, r hunt.Result, wants ...string) {
@@ -138,7 +139,7 @@ unique         ok         ok    ok         -
 whole cluster  ok         ok    ok         -
 `
 
-	if got := HuntText(r); !strings.Contains(got, want) {
+	if got := Text(r); !strings.Contains(got, want) {
 		t.Errorf("got\n%s\nwant it to contain %q", got, want)
 	}
 	expectInOrder(t, huntOf("", runsWithOldBugs()[1]), "may also occur without faults")
@@ -393,7 +394,7 @@ func TestResultWithManyFailuresFitsOnOneScreen(t *testing.T) {
 }
 
 func TestGridSaysNewOnlyWhereReplaysProvedIt(t *testing.T) {
-	expectInReport(t, HuntText(noisyHunt()),
+	expectInReport(t, Text(noisyHunt()),
 		"workload       no faults  kill  pause  power",
 		"cart           ok         NEW?  fail   NEW?",
 		"unique         ok         NEW   ok     NEW?")

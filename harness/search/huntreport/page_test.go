@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"errors"
@@ -26,11 +26,11 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	if err := WriteHuntPage(dir, r); err != nil {
+	if err := WritePage(dir, r); err != nil {
 		t.Fatal(err)
 	}
 
-	page, err := os.ReadFile(filepath.Join(dir, HuntPageFile))
+	page, err := os.ReadFile(filepath.Join(dir, PageFile))
 	if err != nil || strings.Contains(string(page), text) {
 		t.Fatalf("got %v and\n%s\nwant a page without %q", err, page, text)
 	}
@@ -39,8 +39,8 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 		"INVALID", "1000000 of 2000000 seeds", "3 seeds (0.00030%)", "missing part numbers: 1",
 		"1 of 1 shrunk, first seed 4711",
 	} {
-		if !strings.Contains(string(page), want) || !strings.Contains(HuntText(r), want) {
-			t.Errorf("the page or this text lacks %q:\n%s", want, HuntText(r))
+		if !strings.Contains(string(page), want) || !strings.Contains(Text(r), want) {
+			t.Errorf("the page or this text lacks %q:\n%s", want, Text(r))
 		}
 	}
 }
@@ -61,11 +61,11 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 
 	var xml, summary strings.Builder
 	dir := t.TempDir()
-	if err := errors.Join(WriteHuntPage(dir, r), WriteHuntJUnit(&xml, r), WriteHuntMarkdown(&summary, r)); err != nil {
+	if err := errors.Join(WritePage(dir, r), WriteJUnit(&xml, r), WriteMarkdown(&summary, r)); err != nil {
 		t.Fatal(err)
 	}
 
-	page, _ := os.ReadFile(filepath.Join(dir, HuntPageFile))
+	page, _ := os.ReadFile(filepath.Join(dir, PageFile))
 	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
 		t.Errorf("want an escaped page and 2 JUnit failures, got %s\n%s", page, &xml)
 	}

@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 )
 
@@ -18,7 +19,7 @@ func (p huntPage) CoverageSummary() string {
 	var tried []string
 	for _, row := range p.Rows() {
 		if row.Runs > 0 && !strings.Contains(row.Name, "=") {
-			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, formatCount(row.Runs, "run", "runs")))
+			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, report.FormatCount(row.Runs, "run", "runs")))
 		}
 	}
 	return p.effortSummary() + story.With(": ", strings.Join(tried, ", ")) +
@@ -32,11 +33,11 @@ func (p huntPage) effortSummary() string {
 		return "finished no run of the search"
 	}
 
-	text := fmt.Sprintf("tried %s under %s", formatCount(t.Operations, "successful operation", "successful operations"),
-		formatCount(t.Faults, "verified fault", "verified faults"))
+	text := fmt.Sprintf("tried %s under %s", report.FormatCount(t.Operations, "successful operation", "successful operations"),
+		report.FormatCount(t.Faults, "verified fault", "verified faults"))
 	if t.ShortFaults > 0 {
 		text += fmt.Sprintf(" (%s long, %s shorter than %v)",
-			groupDigits(t.Faults-t.ShortFaults), groupDigits(t.ShortFaults), hunt.ShortFaultTime)
+			report.GroupDigits(t.Faults-t.ShortFaults), report.GroupDigits(t.ShortFaults), hunt.ShortFaultTime)
 	}
 	return text
 }
@@ -161,7 +162,7 @@ func (p huntPage) openLeadsClause() string {
 	if len(open) == 0 {
 		return ""
 	}
-	return "; " + formatCount(len(open), "lead is", "leads are") + " still open"
+	return "; " + report.FormatCount(len(open), "lead is", "leads are") + " still open"
 }
 
 // A huntTimeRow is a row of the table of a hunt's time.
@@ -179,7 +180,7 @@ func (p huntPage) Activities() (all []huntTimeRow) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Tally.Spent)) {
 		d := p.Tally.Spent[name]
-		share := formatPercent(float64(d) / float64(total))
+		share := report.FormatPercent(float64(d) / float64(total))
 		all = append(all, huntTimeRow{name, d.Round(time.Second), share})
 	}
 	slices.SortStableFunc(all, func(a, b huntTimeRow) int { return cmp.Compare(b.Time, a.Time) })

@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/verdict/failure"
 )
@@ -69,7 +70,7 @@ func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == s
 func (f namedFailure) summaryLine() string {
 	line := f.Title()
 	if len(f.Related) > 0 {
-		line += ", and " + formatCount(len(f.Related), "similar name", "similar names")
+		line += ", and " + report.FormatCount(len(f.Related), "similar name", "similar names")
 	}
 
 	var details []string
@@ -188,7 +189,7 @@ func (p huntPage) describeFrequency(g hunt.Group, before hunt.Seen) string {
 
 	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Frequency(g), g.First.Seed, g.After.Round(time.Second))
 	if g.Size > 1 {
-		text += ", with up to " + groupDigits(g.Size) + " violations in one run of a workload"
+		text += ", with up to " + report.GroupDigits(g.Size) + " violations in one run of a workload"
 	}
 	if !slices.Equal(g.Workloads, []string{failure.Parse(g.Name).Workload}) {
 		text += story.With(". Workloads: ", strings.TrimPrefix(strings.Join(g.Workloads, ", "), ", "))

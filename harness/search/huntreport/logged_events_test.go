@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"encoding/json"
@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/seeds"
 )
@@ -25,16 +26,16 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	if err := WriteHuntPage(dir, r); err != nil {
+	if err := WritePage(dir, r); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(dir, res, nil); err != nil {
+	if err := report.Write(dir, res, nil); err != nil {
 		t.Fatal(err)
 	}
 
 	for file, wants := range map[string][]string{
-		IndexFile:    {"partition 2, kill 1", "logs.html#line=7&amp;log=n1.log"},
-		HuntPageFile: {"partition 4, kill 2"},
+		report.IndexFile: {"partition 2, kill 1", "logs.html#line=7&amp;log=n1.log"},
+		PageFile:         {"partition 4, kill 2"},
 	} {
 		page, err := os.ReadFile(filepath.Join(dir, file))
 		for _, want := range append(wants, "&lt;b&gt;handoff", "never occurred") {
@@ -45,7 +46,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	}
 
 	want := "events in the logs: <b>handoff (never); election (partition 4, kill 2)"
-	if got := HuntText(r); !strings.Contains(got, "\n"+want+"\n") {
+	if got := Text(r); !strings.Contains(got, "\n"+want+"\n") {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"cmp"
@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 )
 
@@ -55,7 +56,7 @@ func firstLineOf(text string) string {
 func (p huntPage) whyInvalid() string {
 	failing := slices.DeleteFunc(p.Failures(), func(f namedFailure) bool { return !f.FailsHunt() })
 	if len(failing) == 0 {
-		return formatCount(p.Tally.Failures, "run", "runs") + " failed"
+		return report.FormatCount(p.Tally.Failures, "run", "runs") + " failed"
 	}
 
 	name, status, others := failing[0].Name, "new", len(failing)-1
@@ -65,11 +66,11 @@ func (p huntPage) whyInvalid() string {
 
 	switch harm := p.describeHarm(failing[0].group); {
 	case harm != "" && others > 0:
-		return fmt.Sprintf("%s (%s); %s %s", harm, name, formatCount(others, "other failure is", "other failures are"), status)
+		return fmt.Sprintf("%s (%s); %s %s", harm, name, report.FormatCount(others, "other failure is", "other failures are"), status)
 	case harm != "":
 		return fmt.Sprintf("%s (%s)", harm, name)
 	case others > 0:
-		return fmt.Sprintf("%s and %s are %s", name, formatCount(others, "other failure", "other failures"), status)
+		return fmt.Sprintf("%s and %s are %s", name, report.FormatCount(others, "other failure", "other failures"), status)
 	}
 	return name + " is " + status
 }
@@ -85,14 +86,14 @@ func (p huntPage) describeHarm(g hunt.Group) string {
 	case c.BaselineSize == 0:
 		return c.Harm + ", against none with " + p.Plan.Baseline.Name
 	default:
-		return fmt.Sprintf("%s, against at most %s with %s", c.Harm, groupDigits(c.BaselineSize), p.Plan.Baseline.Name)
+		return fmt.Sprintf("%s, against at most %s with %s", c.Harm, report.GroupDigits(c.BaselineSize), p.Plan.Baseline.Name)
 	}
 }
 
 func (p huntPage) whyValid() string {
 	failures := p.Failures()
 	if len(failures) == 0 {
-		return "no failure was found in " + formatCount(p.totalRuns(), "run", "runs")
+		return "no failure was found in " + report.FormatCount(p.totalRuns(), "run", "runs")
 	}
 
 	byStatus, firstTime := map[string]int{}, 0
@@ -111,9 +112,9 @@ func (p huntPage) whyValid() string {
 	}
 
 	text := fmt.Sprintf("the store has %s (%s)",
-		formatCount(len(failures), "failure", "failures"), strings.Join(counts, ", "))
+		report.FormatCount(len(failures), "failure", "failures"), strings.Join(counts, ", "))
 	if firstTime > 0 {
-		text += "; " + formatCount(firstTime, "was", "were") + " found for the first time"
+		text += "; " + report.FormatCount(firstTime, "was", "were") + " found for the first time"
 	}
 	return text
 }
@@ -256,7 +257,7 @@ func (p huntPage) runCounts() string {
 		text += " (" + strings.Join(verdicts, ", ") + ")"
 	}
 	if t.Extra > 0 {
-		text += ", and " + formatCount(t.Extra, "control run or replay", "control runs or replays")
+		text += ", and " + report.FormatCount(t.Extra, "control run or replay", "control runs or replays")
 	}
 	return text
 }

@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"cmp"
@@ -9,8 +9,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
 )
 
 // Limits that keep the result of a hunt on one screen. The page has everything.
@@ -21,24 +23,24 @@ const (
 	relatedNamesMax = 4
 )
 
-// HuntText returns the result of a hunt as plain text. For real nodes it has the order of the page,
+// Text returns the result of a hunt as plain text. For real nodes it has the order of the page,
 // but only the first failure in detail. It repeats the verdict at the end, where a terminal leaves the
 // reader.
-func HuntText(r hunt.Result) string {
+func Text(r hunt.Result) string {
 	p := huntPage{r}
 	verdict := p.Label() + ": " + p.Headline() + "\n"
-	next, logged := story.With("next: ", p.Next()), loggedEventsText(r.Tally.Logged)
+	next, logged := story.With("next: ", p.Next()), report.LoggedEventsText(r.Tally.Logged)
 	if r.Plan.Target == "" {
-		text := p.unnamedFailuresText() + verdict + prefixLines("  ",
+		text := p.unnamedFailuresText() + verdict + plaintext.PrefixLines("  ",
 			slices.Concat(p.Warnings(), p.Remarks(), []string{next})...)
-		return strings.TrimSuffix(text+prefixLines("", logged, p.Confidence()), "\n")
+		return strings.TrimSuffix(text+plaintext.PrefixLines("", logged, p.Confidence()), "\n")
 	}
 
-	blocks := []string{verdict + prefixLines("  ", append(p.Scope(), p.Warnings()...)...)}
+	blocks := []string{verdict + plaintext.PrefixLines("  ", append(p.Scope(), p.Warnings()...)...)}
 	if urgent := p.UrgentFailures(); len(urgent) > 0 {
 		blocks = append(blocks, urgent[0].Title()+"\n"+p.briefFailureText(urgent[0]))
 	}
-	blocks = append(blocks, prefixLines("", p.otherFailureLines()...))
+	blocks = append(blocks, plaintext.PrefixLines("", p.otherFailureLines()...))
 
 	if entries := p.AcceptAllEntries(); strings.Count(entries, "\n") <= acceptLinesMax {
 		blocks = append(blocks, entries)
@@ -52,9 +54,9 @@ func HuntText(r hunt.Result) string {
 	}
 
 	blocks = append(blocks,
-		p.effortSummary()+"\n"+prefixLines("  ", p.briefRemarks()...)+prefixLines("", logged),
-		verdict+prefixLines("", next))
-	return strings.TrimRight(prefixLines("", blocks...), "\n")
+		p.effortSummary()+"\n"+plaintext.PrefixLines("  ", p.briefRemarks()...)+plaintext.PrefixLines("", logged),
+		verdict+plaintext.PrefixLines("", next))
+	return strings.TrimRight(plaintext.PrefixLines("", blocks...), "\n")
 }
 
 // otherFailureLines returns a line for each failure except the first urgent one.
@@ -84,23 +86,12 @@ func firstLines(lines []string, most int, plural string) []string {
 	return append(lines[:most-1:most-1], fmt.Sprintf("%d %s are on the page", len(lines)-most+1, plural))
 }
 
-// prefixLines returns each text that is not empty, between a prefix and a line break.
-func prefixLines(prefix string, texts ...string) string {
-	var b strings.Builder
-	for _, text := range texts {
-		if text != "" {
-			b.WriteString(prefix + text + "\n")
-		}
-	}
-	return b.String()
-}
-
 // reportPath returns the path of a run's report, or "" if the run was not kept.
 func (p huntPage) reportPath(run string) string {
 	if run == "" {
 		return ""
 	}
-	return filepath.Join(p.Folder, run, IndexFile)
+	return filepath.Join(p.Folder, run, report.IndexFile)
 }
 
 // briefFailureText returns the example and the evidence of a failure, and the commands that lead to its
@@ -115,7 +106,7 @@ func (p huntPage) briefFailureText(f namedFailure) string {
 			lines = append(lines, c.Purpose+": "+c.Line)
 		}
 	}
-	return prefixLines("  ", lines...)
+	return plaintext.PrefixLines("  ", lines...)
 }
 
 // failureText returns all lines below the title of a failure.
@@ -125,7 +116,7 @@ func (p huntPage) failureText(f namedFailure) string {
 	})
 	for _, r := range f.Related {
 		if r.group.Size > f.group.Size && !failure.IsDegradation(r.Name) {
-			r.Relation += ", with up to " + groupDigits(r.group.Size) + " violations"
+			r.Relation += ", with up to " + report.GroupDigits(r.group.Size) + " violations"
 		}
 		lines = append(lines,
 			fmt.Sprintf("also %s: %s (%s)%s", r.Status, r.Name, r.Relation, story.With(": ", p.reportPath(r.Run))))
@@ -136,7 +127,7 @@ func (p huntPage) failureText(f namedFailure) string {
 			lines = append(lines, c.Purpose+": "+c.Line)
 		}
 	}
-	return prefixLines("  ", lines...) + f.Accept // not indented, so that it can be pasted
+	return plaintext.PrefixLines("  ", lines...) + f.Accept // not indented, so that it can be pasted
 }
 
 func (p huntPage) unnamedFailuresText() string {

@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/verdict/failure"
 )
@@ -48,7 +49,7 @@ func (p huntPage) failureSizeWarning(g hunt.Group) string {
 		return ""
 	}
 	return fmt.Sprintf("One run had %s violations, but earlier hunts saw at most %s. A new bug may be "+
-		"hiding behind this name.", groupDigits(g.Size), groupDigits(before.Size))
+		"hiding behind this name.", report.GroupDigits(g.Size), report.GroupDigits(before.Size))
 }
 
 func (p huntPage) knownFailures() failure.Known {
@@ -110,11 +111,11 @@ func (p huntPage) unprovenFaultNote(g hunt.Group) string {
 
 	if passes > 0 && (g.Unsure || g.Caveat != "") {
 		return fmt.Sprintf("It probably needs a fault, since %s without faults passed, but no run has shown which.",
-			formatCount(passes, "run", "runs"))
+			report.FormatCount(passes, "run", "runs"))
 	}
 	if passes > 0 {
 		return fmt.Sprintf("The %s fault is the likely cause, since %s without faults passed.",
-			strings.Join(s.Kinds, " or "), formatCount(passes, "run", "runs"))
+			strings.Join(s.Kinds, " or "), report.FormatCount(passes, "run", "runs"))
 	}
 	return "The hunt has not shown that the fault is needed: the failure may also occur without faults."
 }

@@ -1,9 +1,9 @@
-package seeds
+package confidence
 
 import "math"
 
 // Interval returns the 95 % confidence interval of the failure rate, given the number of failures
-// among n independent seeds. It is Wilson's score interval, which also holds for small counts. For
+// among n independent runs. It is Wilson's score interval, which also holds for small counts. For
 // n = 0 it returns 0 to 1.
 func Interval(failures, n int) (lo, hi float64) {
 	if n <= 0 {

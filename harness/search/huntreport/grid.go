@@ -1,4 +1,4 @@
-package report
+package huntreport
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/plaintext"
@@ -82,7 +83,7 @@ func (p huntPage) availableWorkloadsOrFaults(prefix string) (names []string) {
 
 func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 	cell := gridCell{
-		Counts: fmt.Sprintf("%s: %d passed, %d failed", formatCount(c.Runs, "run", "runs"), c.Passed, c.Failed),
+		Counts: fmt.Sprintf("%s: %d passed, %d failed", report.FormatCount(c.Runs, "run", "runs"), c.Passed, c.Failed),
 	}
 	isElsewhere := func(f namedFailure) bool { return !slices.Contains(c.Failures, f.Name) }
 	isProven := false

@@ -1,15 +1,17 @@
-//go:build !race
-
-package report
+package browsertest
 
 import (
 	"context"
 	"os/exec"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/chromedp/chromedp"
 )
+
+// HostileText would become an element, and write to the console, if a page did not escape it.
+const HostileText = `"></script><img src=x onerror="console.error('markup')">`
 
 const (
 	// browserTestLimit ends a test that hangs. A busy machine may be very slow to start a browser.
@@ -17,8 +19,8 @@ const (
 	windowWidth      = 1280
 )
 
-// startBrowser starts headless Chromium, or skips the test.
-func startBrowser(t *testing.T) context.Context {
+// Start starts headless Chromium, or skips the test.
+func Start(t *testing.T) context.Context {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
@@ -40,26 +42,26 @@ func startBrowser(t *testing.T) context.Context {
 	return ctx
 }
 
-// A tab shows a page for one test.
-type tab struct {
+// A Tab shows a page for one test.
+type Tab struct {
 	t   *testing.T
 	ctx context.Context
 }
 
-// openTab opens a page. When the test ends, the page that the tab then shows must pass
-// [tab.expectSoundPage], and the console must be empty.
-func openTab(browser context.Context, t *testing.T, url string) tab {
+// Open opens a page. When the test ends, the page that the tab then shows must pass
+// [Tab.ExpectIntactPage], and the console must be empty.
+func Open(browser context.Context, t *testing.T, url string) Tab {
 	t.Helper()
 	ctx, cancel := chromedp.NewContext(browser)
 	t.Cleanup(cancel)
 
-	page, messages := tab{t, ctx}, chromedp.Console(ctx)
-	page.do(chromedp.EmulateViewport(windowWidth, 900), chromedp.Navigate(url))
+	page, messages := Tab{t, ctx}, chromedp.Console(ctx)
+	page.Do(chromedp.EmulateViewport(windowWidth, 900), chromedp.Navigate(url))
 	t.Cleanup(func() {
-		page.expectSoundPage()
+		page.ExpectIntactPage()
 
 		const last = "the test has ended"
-		page.run(`console.log("` + last + `")`)
+		page.Run(`console.log("` + last + `")`)
 		for m, err := range messages {
 			if err != nil || m.Text == last {
 				break
@@ -70,16 +72,17 @@ func openTab(browser context.Context, t *testing.T, url string) tab {
 	return page
 }
 
-func (b tab) do(actions ...chromedp.Action[chromedp.Void]) {
+// Do runs actions in the tab.
+func (b Tab) Do(actions ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
 	if err := chromedp.Do(b.ctx, actions...); err != nil {
 		b.t.Fatal(err)
 	}
 }
 
-// run runs JavaScript, and returns its value as text. It may use all(selector), which returns the
+// Run runs JavaScript, and returns its value as text. It may use all(selector), which returns the
 // visible elements, and text(selector), which joins their texts.
-func (b tab) run(expression string) string {
+func (b Tab) Run(expression string) string {
 	b.t.Helper()
 	value, err := chromedp.Run(b.ctx, chromedp.Evaluate[string](withHelpers("String("+expression+")")))
 	if err != nil {
@@ -88,20 +91,27 @@ func (b tab) run(expression string) string {
 	return value
 }
 
+// ExpectHostileText checks that the page shows [HostileText] as text.
+func (b Tab) ExpectHostileText() {
+	b.t.Helper()
+	b.Expect("document.body.textContent.includes("+strconv.Quote(HostileText)+")", "true")
+}
+
 func withHelpers(expression string) string {
 	return `((all, text = s => all(s).map(e => e.textContent).join("|")) => ` + expression +
 		`)(s => [...document.querySelectorAll(s)].filter(e => e.checkVisibility()))`
 }
 
-func (b tab) expect(expression, want string) {
+// Expect compares the value of an expression, see [Tab.Run].
+func (b Tab) Expect(expression, want string) {
 	b.t.Helper()
-	if got := b.run(expression); got != want {
+	if got := b.Run(expression); got != want {
 		b.t.Errorf("%s: got %q, want %q", expression, got, want)
 	}
 }
 
-// await waits until a condition holds. The page may load again meanwhile.
-func (b tab) await(condition string) {
+// Await waits until a condition holds. The page may load again meanwhile.
+func (b Tab) Await(condition string) {
 	b.t.Helper()
 	for {
 		_, err := chromedp.Run(b.ctx, chromedp.Poll[bool](withHelpers("Boolean("+condition+")"),
@@ -115,12 +125,12 @@ func (b tab) await(condition string) {
 	}
 }
 
-// expectSoundPage unfolds the page. Nothing may be cut off, and no markup of a store may have become
+// ExpectIntactPage unfolds the page. Nothing may be cut off, and no markup of a store may have become
 // an element. Commands and traces of messages may scroll sideways.
-func (b tab) expectSoundPage() {
+func (b Tab) ExpectIntactPage() {
 	b.t.Helper()
-	b.run(`document.querySelectorAll("details").forEach(d => d.open = true)`)
-	b.expect(`all("html, .scroll").filter(e => e.scrollWidth > e.clientWidth + 1).
+	b.Run(`document.querySelectorAll("details").forEach(d => d.open = true)`)
+	b.Expect(`all("html, .scroll").filter(e => e.scrollWidth > e.clientWidth + 1).
 		map(e => e.scrollWidth + " pixels: " + e.outerHTML.slice(0, 120))`, "")
-	b.expect(`document.querySelectorAll("img[onerror]").length`, "0")
+	b.Expect(`document.querySelectorAll("img[onerror]").length`, "0")
 }

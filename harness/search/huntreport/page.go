@@ -1,6 +1,7 @@
-package report
+package huntreport
 
 import (
+	"embed"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -9,17 +10,21 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/seeds"
+	"cartwheel/internal/confidence"
 )
 
-// HuntPageFile is the page that WriteHuntPage writes. It is not index.html, so that merging a hunt
+// PageFile is the page that WritePage writes. It is not index.html, so that merging a hunt
 // into the results folder does not overwrite the list of runs.
-const HuntPageFile = "hunt.html"
+const PageFile = "hunt.html"
 
-// WriteHuntPage makes the page of a hunt in its folder.
-func WriteHuntPage(dir string, r hunt.Result) error {
-	return writePage(filepath.Join(dir, HuntPageFile), HuntPageFile, huntPage{r})
+//go:embed hunt.html
+var templateFile embed.FS
+
+// WritePage makes the page of a hunt in its folder.
+func WritePage(dir string, r hunt.Result) error {
+	return report.WritePage(filepath.Join(dir, PageFile), templateFile, PageFile, huntPage{r})
 }
 
 type huntPage struct{ hunt.Result }
@@ -41,10 +46,10 @@ func (huntPage) ClassOf(g hunt.Group) string {
 
 func (p huntPage) Frequency(g hunt.Group) string {
 	if p.Plan.Target != "" {
-		return fmt.Sprintf("%d of %s", g.Count, formatCount(p.totalRuns(), "run", "runs"))
+		return fmt.Sprintf("%d of %s", g.Count, report.FormatCount(p.totalRuns(), "run", "runs"))
 	}
 	share := float64(g.Count) / float64(p.Tally.Seeds)
-	return fmt.Sprintf("%s (%s)", formatCount(g.Count, "seed", "seeds"), formatSmallPercent(share))
+	return fmt.Sprintf("%s (%s)", report.FormatCount(g.Count, "seed", "seeds"), formatSmallPercent(share))
 }
 
 func (p huntPage) DescribeFirstSeed(g hunt.Group) string {
@@ -61,7 +66,7 @@ func (p huntPage) Confidence() string {
 	if p.Plan.Target != "" || p.Tally.Seeds-p.Tally.Unknown < label.ConfidenceRunsMin {
 		return ""
 	}
-	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)
+	lo, hi := confidence.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)
 	return fmt.Sprintf("with 95%% confidence, between %s and %s of all seeds fail",
 		formatSmallPercent(lo), formatSmallPercent(hi))
 }
@@ -75,5 +80,5 @@ func formatSmallPercent(share float64) string {
 	case share < 0.01:
 		return strconv.FormatFloat(100*share, 'f', -1-int(math.Floor(math.Log10(share))), 64) + "%"
 	}
-	return formatPercent(share)
+	return report.FormatPercent(share)
 }

@@ -1,0 +1,2 @@
+// Package confidence estimates a rate from a sample.
+package confidence
