@@ -99,6 +99,17 @@ func TestOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 	}
 }
 
+func TestOldFailureWithAnEarlierNameOfARollbackIsRepeated(t *testing.T) {
+	offer := testOffer(true)
+	offer.Faults = []launch.FaultChoice{{Kind: "disk", Names: []string{"rollback"}, Only: true}}
+	p := newTestPlanner(offer, engine.Test{}, 0, persistentState{})
+	old := repro.Run{Test: engine.Test{Workload: "register"}, Faults: []harness.Fault{{Kind: "disk", Name: "old"}}}
+
+	if r, err := p.roundFromOldRun(old); err != nil || len(r.Faults) != 1 || r.Faults[0].Name != "old" {
+		t.Errorf("got %+v, %v; want the stored fault", r.Faults, err)
+	}
+}
+
 func TestTargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 	for list, want := range map[string]string{
 		"all":          "[kill=all power]",

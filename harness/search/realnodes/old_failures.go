@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/history/legacy"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/verdict/failure"
@@ -59,6 +60,9 @@ func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
 	}
 
 	for _, f := range old.Faults {
+		if f.Kind == nemesis.DiskKind {
+			f.Name = legacy.DiskFault(f.Name)
+		}
 		offered := slices.ContainsFunc(p.offer.Faults, func(c launch.FaultChoice) bool {
 			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
 				f.Kind == c.Kind && (p.offer.Own && !c.Only || slices.Contains(c.Names, f.Name))
