@@ -108,7 +108,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 	res, err := runner.Run(t.Context(), runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
-		Dir: t.TempDir(), Report: report.WriteFromBatchedHistory,
+		Dir: t.TempDir(), Report: report.Write,
 		Target:  store.Connect(engine.Session{Workload: w.Name, Terms: w.Terms}),
 		Cluster: fixed.New(map[harness.NodeID]string{"n1": address, "n2": address}),
 	})

@@ -256,7 +256,7 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 
 // WriteReport writes a run's page, and the list of all runs beside its folder.
 func WriteReport(dir string, res harness.Result, h *batch.History) error {
-	return errors.Join(report.WriteFromBatchedHistory(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
+	return errors.Join(report.Write(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
 }
 
 // Limits of runs in real time, see [runner.Options].

@@ -23,9 +23,6 @@ const Data = "/data"
 // ClockFile is the file in a node's container that sets the skew of its clock.
 const ClockFile = "/clock/skew"
 
-// ClockEnv is the environment variable that makes a node use [ClockFile].
-const ClockEnv = "CARTWHEELD_CLOCK_SKEW=" + ClockFile
-
 // memberCommand returns the arguments of a member's container. members has the addresses (host:port) at
 // which nodes reach each other, n included.
 func memberCommand(o harness.StoreOptions) func(n harness.NodeID, members map[harness.NodeID]string) []string {

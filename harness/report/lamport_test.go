@@ -106,7 +106,7 @@ func (s *staleReadRun) page(t *testing.T) string {
 	if err := trace.Write(dir, s.lines); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(dir, s.res, s.h); err != nil {
+	if err := Write(dir, s.res, batch.Of(s.h)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -282,7 +282,7 @@ func TestDamagedTraceIsAnError(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, trace.File), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := Write(dir, s.res, s.h); err == nil || !strings.Contains(err.Error(), "trace") {
+	if err := Write(dir, s.res, batch.Of(s.h)); err == nil || !strings.Contains(err.Error(), "trace") {
 		t.Errorf("got %v, want an error about the trace", err)
 	}
 }

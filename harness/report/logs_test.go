@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/history/batch"
 )
 
 func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
@@ -39,7 +40,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 		Verdict: harness.Invalid, Findings: []harness.Finding{crash.Checker().Check(t.Context(), h)},
 	}
 	var out strings.Builder
-	if err := errors.Join(Write(dir, res, h), WriteMarkdownSummary(&out, []harness.Result{res})); err != nil {
+	if err := errors.Join(Write(dir, res, batch.Of(h)), WriteMarkdownSummary(&out, []harness.Result{res})); err != nil {
 		t.Fatal(err)
 	}
 
@@ -81,7 +82,7 @@ func TestStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 		Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "phantom", Key: "k1", Ops: []int{0, 1}}},
 	}}}
 	res.Plan.Terms.Prefix = "p-"
-	if err := Write(dir, res, h); err != nil {
+	if err := Write(dir, res, batch.Of(h)); err != nil {
 		t.Fatal(err)
 	}
 

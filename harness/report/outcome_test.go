@@ -34,7 +34,7 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 			all := []harness.Result{{Verdict: harness.Valid, Findings: []harness.Finding{f}}}
 			var summary, xml strings.Builder
 			dir := t.TempDir()
-			written := errors.Join(WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all), Write(dir, all[0], nil))
+			written := errors.Join(WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all), Write(dir, all[0], batch.Of(nil)))
 			page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 			if err := errors.Join(written, err); err != nil {
 				t.Fatal(err)
@@ -60,7 +60,7 @@ func TestEveryReportLeadsWithWhatHappened(t *testing.T) {
 	var text, summary, xml strings.Builder
 	dir := t.TempDir()
 	written := errors.Join(WriteText(&text, all[0]), WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all),
-		Write(dir, all[0], nil))
+		Write(dir, all[0], batch.Of(nil)))
 	page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	if err := errors.Join(written, err); err != nil {
 		t.Fatal(err)

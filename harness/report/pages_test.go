@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/dev/browsertest"
+	"cartwheel/harness/history/batch"
 )
 
 func writeFile(t *testing.T, path string, data []byte) {
@@ -30,7 +31,7 @@ func writeFile(t *testing.T, path string, data []byte) {
 func writeRunWithReport(t *testing.T, dir string, res harness.Result, h []harness.Op) {
 	t.Helper()
 	writeRunFolder(t, dir, res)
-	if err := Write(dir, res, h); err != nil {
+	if err := Write(dir, res, batch.Of(h)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -185,7 +186,7 @@ func TestPagesInABrowser(t *testing.T) {
 		page.Run(`all(".runs a.unknown")[0].click()`)
 		page.Await(`text(".so-far") === "Checkers: nothing found."`)
 
-		if err := Write(dir, f.result(), f.lines); err != nil {
+		if err := Write(dir, f.result(), batch.Of(f.lines)); err != nil {
 			t.Fatal(err)
 		}
 		page.Await(`document.readyState === "complete" && text("h1 .verdict") === "invalid"`)

@@ -26,12 +26,7 @@ const historyFile = "history.jsonl"
 // minimal history of each anomaly that has one. It replaces the files of an earlier report. The
 // history may be empty. If the folder has a trace, the page shows the messages around the first
 // anomaly.
-func Write(dir string, res harness.Result, h []harness.Op) error {
-	return WriteFromBatchedHistory(dir, res, batch.Of(h))
-}
-
-// WriteFromBatchedHistory is [Write] for a history that need not be in memory.
-func WriteFromBatchedHistory(dir string, res harness.Result, h *batch.History) error {
+func Write(dir string, res harness.Result, h *batch.History) error {
 	lines, err := trace.Load(dir)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
@@ -88,7 +83,7 @@ func WriteForImported(dir string, res harness.Result, h []harness.Op) error {
 	if err := saveHistory(dir, h); err != nil {
 		return err
 	}
-	return Write(dir, res, h)
+	return Write(dir, res, batch.Of(h))
 }
 
 func saveHistory(dir string, h []harness.Op) error {

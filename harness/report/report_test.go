@@ -18,6 +18,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/dev/batchtest"
+	"cartwheel/harness/history/batch"
 )
 
 var keep = flag.String("keep", "", "folder to leave the fixture's report in, for looking at it")
@@ -26,7 +27,7 @@ var keep = flag.String("keep", "", "folder to leave the fixture's report in, for
 func writeReport(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := Write(dir, res, h); err != nil {
+	if err := Write(dir, res, batch.Of(h)); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(filepath.Join(dir, IndexFile))
@@ -41,7 +42,7 @@ func TestWriteBatchesWritesTheSamePageAsWrite(t *testing.T) {
 	_, want := writeReport(t, f.result(), f.lines)
 
 	dir := t.TempDir()
-	if err := WriteFromBatchedHistory(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
+	if err := Write(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
 		t.Fatal(err)
 	}
 	got, err := os.ReadFile(filepath.Join(dir, IndexFile))
@@ -55,7 +56,7 @@ func TestPageContainsAllSections(t *testing.T) {
 	res := f.result()
 	dir, html := writeReport(t, res, f.lines)
 	if *keep != "" {
-		if err := Write(*keep, res, f.lines); err != nil {
+		if err := Write(*keep, res, batch.Of(f.lines)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -346,7 +347,7 @@ func TestSeededBugIsNamed(t *testing.T) {
 	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{Suite: "cart", World: "sim", Mutant: "M48"}}
 	dir := t.TempDir()
 	var told strings.Builder
-	if err := errors.Join(Write(dir, res, nil), WriteText(&told, res)); err != nil {
+	if err := errors.Join(Write(dir, res, batch.Of(nil)), WriteText(&told, res)); err != nil {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
@@ -364,7 +365,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	res.Plan.Control = true
 	dir := t.TempDir()
 	var told strings.Builder
-	if err := errors.Join(Write(dir, res, nil), WriteText(&told, res)); err != nil {
+	if err := errors.Join(Write(dir, res, batch.Of(nil)), WriteText(&told, res)); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.HasPrefix(told.String(), "EXPECTED FAILURE: An acknowledged write was lost") ||

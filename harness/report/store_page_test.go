@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/target"
 )
@@ -24,8 +25,8 @@ func TestARunLinksThePageOfItsStore(t *testing.T) {
 	}
 	res := harness.Result{Plan: harness.Plan{Target: "etcd", Terms: terms}}
 	with, without := t.TempDir(), t.TempDir()
-	if err := errors.Join(report.WriteStorePage(with, store, "etcd:3.5", terms), report.Write(with, res, nil),
-		report.Write(without, res, nil)); err != nil {
+	if err := errors.Join(report.WriteStorePage(with, store, "etcd:3.5", terms), report.Write(with, res, batch.Of(nil)),
+		report.Write(without, res, batch.Of(nil))); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {

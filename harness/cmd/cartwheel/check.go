@@ -100,7 +100,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 					return err
 				}
 			}
-			if err := report.WriteFromBatchedHistory(page, res, h); err != nil {
+			if err := report.Write(page, res, h); err != nil {
 				return err
 			}
 			return a.printAndRecordResult(res)

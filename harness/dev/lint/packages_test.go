@@ -23,49 +23,26 @@ const packageIndexPage = "docs/dev/PACKAGES.md"
 const packageIndexStart = `# Packages
 
 ` + "`make golden`" + ` generates this page from the first sentence of each package's documentation.
-[Architecture](../ARCHITECTURE.md) says how the parts fit together.
+[Architecture](../ARCHITECTURE.md) has the parts in the same order, and
+[Compatibility](../COMPATIBILITY.md#which-packages-to-build-on) says which packages are public.
 `
 
-// A packageStatus is a section of the index.
-type packageStatus struct{ title, meaning string }
-
-var (
-	forUsers = packageStatus{
-		"For users", "[Compatibility](../COMPATIBILITY.md#which-packages-to-build-on) recommends these for users' code.",
-	}
-	commandPackages = packageStatus{"Commands", "These are programs, and cannot be imported."}
-	publicParts     = packageStatus{
-		"Public parts",
-		"These are parts of the programs. They were released outside of `internal`, so their exported names\nmust stay.",
-	}
-	internalParts      = packageStatus{"Internal parts", "These may change freely. New packages go here."}
-	deprecatedPackages = packageStatus{"Deprecated", "These only keep released names working."}
-)
-
 // A sourcePackage is a package of this module.
-type sourcePackage struct{ importPath, name, comment string }
+type sourcePackage struct{ dir, name, comment string }
 
 func TestPackageIndexMatchesGoldenPage(t *testing.T) {
-	_, recommended, _ := strings.Cut(readText(t, "docs/COMPATIBILITY.md"), "## Which packages to build on")
-	recommended, _, _ = strings.Cut(recommended, "\n## ")
-
-	rows := map[packageStatus][]string{}
+	rows := make([]string, len(parts))
 	for _, p := range sourcePackages(t) {
 		summary := p.summary()
 		if summary == "" {
-			t.Errorf("package %s has no documentation", p.importPath)
+			t.Errorf("package %s has no documentation", p.dir)
 		}
-
-		status := p.status(recommended)
-		rows[status] = append(rows[status], fmt.Sprintf("| `%s` | %s |\n", p.importPath, summary))
+		if part := partOf(p.dir); part >= 0 { // another test reports the others
+			rows[part] += fmt.Sprintf("| `%s` | %s |\n", p.dir, summary)
+		}
 	}
 
-	page := packageIndexStart
-	for _, s := range []packageStatus{forUsers, commandPackages, publicParts, internalParts, deprecatedPackages} {
-		page += fmt.Sprintf("\n## %s\n\n%s\n\n| package | summary |\n| --- | --- |\n%s",
-			s.title, s.meaning, strings.Join(rows[s], ""))
-	}
-
+	page := packageIndexStart + "\n| folder | summary |\n| --- | --- |\n" + strings.Join(rows, "")
 	if *rewrite {
 		if err := os.WriteFile(packageIndexPage, []byte(page), 0o644); err != nil {
 			t.Fatal(err)
@@ -90,41 +67,20 @@ func sourcePackages(t *testing.T) (all []sourcePackage) {
 			t.Fatal(err)
 		}
 
-		importPath := path.Join("cartwheel", path.Dir(file))
-		if byPath[importPath].comment == "" || path.Base(file) == "doc.go" {
-			byPath[importPath] = sourcePackage{importPath, syntax.Name.Name, syntax.Doc.Text()}
+		dir := path.Dir(file)
+		if byPath[dir].comment == "" || path.Base(file) == "doc.go" {
+			byPath[dir] = sourcePackage{dir, syntax.Name.Name, syntax.Doc.Text()}
 		}
 	}
 
-	for _, importPath := range slices.Sorted(maps.Keys(byPath)) {
-		all = append(all, byPath[importPath])
+	for _, dir := range slices.Sorted(maps.Keys(byPath)) {
+		all = append(all, byPath[dir])
 	}
 	return all
 }
 
-// status takes the text that recommends packages to users.
-func (p sourcePackage) status(recommended string) packageStatus {
-	switch {
-	case strings.Contains("\n"+p.comment, "\nDeprecated:"):
-		return deprecatedPackages
-	case p.name == "main":
-		return commandPackages
-	case strings.Contains(p.importPath+"/", "/internal/"):
-		return internalParts
-	case strings.Contains(recommended, "`"+p.importPath+"`"):
-		return forUsers
-	}
-	return publicParts
-}
-
-// summary returns the first sentence of the package's comment, and the replacement of a deprecated
-// package, for a cell of a table.
+// summary returns the first sentence of the package's comment, for a cell of a table.
 func (p sourcePackage) summary() string {
-	firstSentence := new(doc.Package).Synopsis
-
-	text := strings.TrimPrefix(firstSentence(p.comment), "Package "+p.name+" ")
-	if _, replacement, found := strings.Cut(p.comment, "Deprecated:"); found {
-		text += " Deprecated: " + firstSentence(strings.TrimSpace(replacement))
-	}
+	text := strings.TrimPrefix(new(doc.Package).Synopsis(p.comment), "Package "+p.name+" ")
 	return strings.NewReplacer("|", `\|`, "[", "`", "]", "`", "<", `\<`).Replace(strings.TrimSpace(text))
 }

@@ -57,7 +57,7 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
 		Time: time.Minute, Rate: 50, Dir: cmp.Or(*soakResults, t.TempDir()),
 	}
-	o.Batches, o.Report = batch.Options{SpillBytes: 1 << 20}, report.WriteFromBatchedHistory
+	o.Batches, o.Report = batch.Options{SpillBytes: 1 << 20}, report.Write
 	if *soakOps > 0 {
 		resource.LimitHeap()
 		o.Time, o.Rate, o.Batches = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}

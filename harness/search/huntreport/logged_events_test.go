@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/seeds"
@@ -29,7 +30,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	if err := WritePage(dir, r); err != nil {
 		t.Fatal(err)
 	}
-	if err := report.Write(dir, res, nil); err != nil {
+	if err := report.Write(dir, res, batch.Of(nil)); err != nil {
 		t.Fatal(err)
 	}
 
