@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/huntreport"
 	"cartwheel/harness/search/program"
@@ -85,7 +86,7 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 
 	image := p.Plan.Image
 	switch *p, err = claim.Resume(*p); {
-	case errors.Is(err, hunt.ErrDamaged):
+	case errors.Is(err, campaign.ErrDamaged):
 		h.Progressf("%v; running it again", err)
 	case err != nil:
 		return err

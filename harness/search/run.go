@@ -26,7 +26,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 	t, ranTwice := &all.Tally, 0
 	begin, cpu := time.Now(), childrenCPU()
 	err := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: hunt.SeedRange(s.First, s.Seeds),
+		Tests: campaign.Range(s.First, s.Seeds),
 		Pool:  s.runInWorkers,
 		Tally: func(o seeds.Outcome) bool {
 			all.Add(o, s.repeatCommand)

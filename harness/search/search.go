@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/program"
 )
@@ -53,7 +54,7 @@ func (s Settings) Check(ctx context.Context, first uint64) error {
 	if s.GRPC && s.Ties {
 		return engine.Invalidf("--grpc and --ties cannot be combined")
 	}
-	for seed := range hunt.SeedRange(first, len(s.Workloads)) {
+	for seed := range campaign.Range(first, len(s.Workloads)) {
 		if err := launch.Check(ctx, s.JobForSeed(seed)); err != nil {
 			return err
 		}

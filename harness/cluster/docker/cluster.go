@@ -18,9 +18,6 @@ import (
 	"cartwheel/nemesis/inject"
 )
 
-// ErrNotRunning is returned by methods that need a started cluster.
-var ErrNotRunning = inject.ErrNotRunning
-
 // A Cluster runs a store's nodes as pods on a Docker Engine. It can pause, kill and restart them,
 // inject disk faults, skew clocks and fetch logs. It partitions and shapes links by the methods of
 // [harness.Partitioner] and [harness.Shaper].
@@ -326,12 +323,12 @@ func (c *Cluster) writeTimestampedLogs(ctx context.Context, n harness.NodeID, w 
 	return nil
 }
 
-// runningState returns the state of the running cluster, or [ErrNotRunning].
+// runningState returns the state of the running cluster, or [inject.ErrNotRunning].
 func (c *Cluster) runningState() (*runningCluster, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.running == nil {
-		return nil, ErrNotRunning
+		return nil, inject.ErrNotRunning
 	}
 	return c.running, nil
 }

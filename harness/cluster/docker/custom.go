@@ -70,9 +70,6 @@ type thirdPartyCluster struct {
 	children map[harness.NodeID]*childWatcher // of the initial nodes
 }
 
-// ErrEnded means that a node that should be serving has exited, and will not be restarted.
-var ErrEnded = harness.ErrEnded
-
 // Ready checks that a node is serving. The first time that all nodes are ready, it runs the
 // commands of [Custom.Once], which the store may need before it can serve clients.
 func (c *thirdPartyCluster) Ready(ctx context.Context, n harness.NodeID) error {

@@ -77,7 +77,7 @@ func (r *runningCluster) applyDiskFault(ctx context.Context, n harness.NodeID, p
 	}
 	p.traced = true
 	_, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.InjectDiskFault, Disk: p.diskFault})
-	if err != nil && errors.Is(checkStillRunning(ctx, r.cli, p.storeContainer()), ErrEnded) {
+	if err != nil && errors.Is(checkStillRunning(ctx, r.cli, p.storeContainer()), harness.ErrEnded) {
 		return nil
 	}
 	return err

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartwheel/nemesis/inject"
 )
 
 func TestOptionsReportAllProblemsAtOnce(t *testing.T) {
@@ -51,8 +53,8 @@ func TestNothingWorksBeforeStart(t *testing.T) {
 		"pause": c.Pause(ctx, "n1"), "resume": c.Resume(ctx, "n1"), "paused": paused,
 		"logs": c.Logs(ctx, "n1", io.Discard),
 	} {
-		if !errors.Is(err, ErrNotRunning) {
-			t.Errorf("%s: got %v, want %v", what, err, ErrNotRunning)
+		if !errors.Is(err, inject.ErrNotRunning) {
+			t.Errorf("%s: got %v, want %v", what, err, inject.ErrNotRunning)
 		}
 	}
 

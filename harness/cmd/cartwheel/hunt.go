@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
+	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
@@ -215,7 +216,7 @@ func (a *app) finishHuntPart(ctx context.Context, h huntOptions, p hunt.Part, er
 // to show.
 func (a *app) explainHuntError(ctx context.Context, err error) error {
 	switch {
-	case errors.Is(err, hunt.ErrOtherHunt), errors.Is(err, hunt.ErrClaimed):
+	case errors.Is(err, campaign.ErrOtherCampaign), errors.Is(err, campaign.ErrLocked):
 		return fmt.Errorf("%w: %w; choose another --folder", errUsage, err)
 	case errors.Is(err, interrupt.ErrDeadline) && !errors.Is(err, runner.ErrNotCleanedUp):
 		a.verdict = harness.Unknown

@@ -17,10 +17,6 @@ import (
 	"cartwheel/internal/plaintext"
 )
 
-// ErrNoRevision means that a commit does not exist, even after fetching. Such an error is also
-// [engine.ErrInvalid].
-var ErrNoRevision = git.ErrNoRevision
-
 // A Build is a baseline that is ready to run.
 type Build struct {
 	Name   string // such as "commit 1a2b3c4"; it has no secrets

@@ -26,7 +26,7 @@ func (p *preparation) findCommit(ctx context.Context, revision string) (git.Repo
 		return repository, engine.Invalidf("--baseline %s: run the hunt in the store's Git "+
 			"repository, or name an image with its tag: %w", revision, err)
 	}
-	if p.Commit, err = repository.Fetch(ctx, revision); errors.Is(err, ErrNoRevision) {
+	if p.Commit, err = repository.Fetch(ctx, revision); errors.Is(err, git.ErrNoRevision) {
 		err = engine.Invalidf("--baseline: %w; if that is an image, add its tag", err)
 	}
 	p.Name = fmt.Sprintf("commit %.7s", p.Commit)

@@ -10,9 +10,6 @@ import (
 	"cartwheel/harness/search/campaign"
 )
 
-// ErrClaimed means that another process is already running the part.
-var ErrClaimed = campaign.ErrLocked
-
 // partFilePattern matches the files of parts.
 const partFilePattern = "part-*.json"
 
@@ -46,7 +43,7 @@ type Claim struct {
 }
 
 // ClaimPart locks a part in a folder, which it creates if needed. If the part is already locked, it
-// returns [ErrClaimed] without waiting.
+// returns [campaign.ErrLocked] without waiting.
 func ClaimPart(dir string, number int) (*Claim, error) {
 	c, err := campaign.Lock(partFilePath(dir, number))
 	if err != nil {
@@ -65,7 +62,7 @@ func (c *Claim) Resume(fresh Part) (Part, error) {
 		err = saved.checkSameHunt(fresh)
 	}
 	if err == nil && saved.Number != fresh.Number {
-		err = fmt.Errorf("%w: it holds part %d", ErrOtherHunt, saved.Number)
+		err = fmt.Errorf("%w: it holds part %d", campaign.ErrOtherCampaign, saved.Number)
 	}
 	if err != nil {
 		return fresh, fmt.Errorf("%s: %w", c.checkpoint.File, err)

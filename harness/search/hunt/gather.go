@@ -64,7 +64,7 @@ func (c *partCollector) incompleteParts() (numbers []int, err error) {
 		case err == nil && p.Done() && p.Number == n:
 			c.done[n] = true
 			continue
-		case errors.Is(err, ErrDamaged):
+		case errors.Is(err, campaign.ErrDamaged):
 			c.progressf("  %s: %v; running it again", file, err)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return nil, fmt.Errorf("%s: %w", file, err)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"cartwheel/harness/search/campaign"
 )
 
 func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
@@ -30,7 +32,7 @@ func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 	}
 
 	build = "b"
-	if err := RunMissingParts(t.Context(), dir, plan, play, t.Logf); !errors.Is(err, ErrOtherHunt) {
+	if err := RunMissingParts(t.Context(), dir, plan, play, t.Logf); !errors.Is(err, campaign.ErrOtherCampaign) {
 		t.Errorf("with another build: got %v; want ErrOtherHunt", err)
 	}
 

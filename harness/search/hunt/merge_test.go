@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/seeds"
 )
 
@@ -105,7 +106,7 @@ func TestPartIsClaimedOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ClaimPart(dir, 0); !errors.Is(err, ErrClaimed) {
+		if _, err := ClaimPart(dir, 0); !errors.Is(err, campaign.ErrLocked) {
 			t.Errorf("a second claim: got %v; want ErrClaimed", err)
 		}
 		if err := c.Close(); err != nil {

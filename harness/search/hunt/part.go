@@ -9,12 +9,6 @@ import (
 	"cartwheel/harness/search/campaign"
 )
 
-// Reasons why a part cannot be used.
-var (
-	ErrDamaged   = campaign.ErrDamaged
-	ErrOtherHunt = campaign.ErrOtherCampaign
-)
-
 // A Part holds the results so far for one range of a hunt's seeds. The results cover Tally.Seeds
 // seeds: consecutive seeds from the start of the range, and the seeds in Ahead.
 type Part struct {
@@ -61,7 +55,7 @@ func UncountedSeeds(p Part) iter.Seq[uint64] {
 	_, count := p.Plan.Share(p.Number)
 	ahead := slices.Clone(p.Ahead)
 	return func(yield func(uint64) bool) {
-		for seed := range SeedRange(p.nextSeed(), count-p.Tally.Seeds+len(ahead)) {
+		for seed := range campaign.Range(p.nextSeed(), count-p.Tally.Seeds+len(ahead)) {
 			if !slices.Contains(ahead, seed) && !yield(seed) {
 				return
 			}
@@ -114,7 +108,7 @@ func (p Part) checkSameHunt(want Part) error {
 		return err
 	}
 	if p.Build != want.Build {
-		return fmt.Errorf("%w: its build is %q, not %q", ErrOtherHunt, p.Build, want.Build)
+		return fmt.Errorf("%w: its build is %q, not %q", campaign.ErrOtherCampaign, p.Build, want.Build)
 	}
 	return nil
 }
@@ -125,14 +119,14 @@ func (p Part) Encode() []byte {
 	return data
 }
 
-// Decode is the reverse of [Part.Encode]. An error is [ErrDamaged] or [ErrOtherHunt].
+// Decode is the reverse of [Part.Encode]. An error is [campaign.ErrDamaged] or [campaign.ErrOtherCampaign].
 func Decode(data []byte) (Part, error) {
 	var p Part
 	if err := campaign.Decode(data, &p); err != nil {
 		return Part{}, err
 	}
 	if err := p.Validate(); err != nil {
-		return Part{}, fmt.Errorf("%w: %w", ErrDamaged, err)
+		return Part{}, fmt.Errorf("%w: %w", campaign.ErrDamaged, err)
 	}
 
 	p.upgrade()

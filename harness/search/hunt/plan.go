@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"cartwheel/harness/search/campaign"
 )
 
 // PartsMax is the largest number of parts.
@@ -144,5 +146,5 @@ func (p Plan) checkMatches(want Plan) error {
 		return strings.Join(a, " ")
 	}
 	return fmt.Errorf("%w: it has %q, not %q",
-		ErrOtherHunt, only(p.identity(), want.identity()), only(want.identity(), p.identity()))
+		campaign.ErrOtherCampaign, only(p.identity(), want.identity()), only(want.identity(), p.identity()))
 }

@@ -100,10 +100,7 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 		},
 	}
 	if p.Left() == 0 {
-		c.Tests = SeedRange(next, 0)
+		c.Tests = campaign.Range(next, 0)
 	}
 	return c
 }
-
-// SeedRange yields count consecutive seeds, starting at first.
-func SeedRange(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"cartwheel/harness/search/baseline"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/internal/git"
 )
 
 // LastGood is the baseline that stands for the last commit whose hunt has passed, see
@@ -22,7 +22,7 @@ func prepareLastGood(
 	earlier baselineState, status *hunt.LastGood, prepare func(commit string) error,
 ) (commit string, err error) {
 	for _, commit := range append([]string{earlier.Good}, earlier.Fallbacks...) {
-		if err := prepare(commit); !errors.Is(err, baseline.ErrNoRevision) {
+		if err := prepare(commit); !errors.Is(err, git.ErrNoRevision) {
 			return commit, err
 		}
 		status.Lost = earlier.Good

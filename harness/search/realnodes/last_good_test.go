@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness/search/baseline"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/internal/git"
 )
 
 func TestLostLastGoodCommitIsReplaced(t *testing.T) {
@@ -22,7 +22,7 @@ func TestLostLastGoodCommitIsReplaced(t *testing.T) {
 		var status hunt.LastGood
 		got, err := prepareLastGood(earlier, &status, func(commit string) error {
 			if !slices.Contains(c.existing, commit) {
-				return baseline.ErrNoRevision
+				return git.ErrNoRevision
 			}
 			return nil
 		})
@@ -32,7 +32,7 @@ func TestLostLastGoodCommitIsReplaced(t *testing.T) {
 		}
 	}
 
-	_, err := prepareLastGood(earlier, new(hunt.LastGood), func(string) error { return baseline.ErrNoRevision })
+	_, err := prepareLastGood(earlier, new(hunt.LastGood), func(string) error { return git.ErrNoRevision })
 	if err == nil || !strings.Contains(err.Error(), "c3 no longer exists") {
 		t.Errorf("without any commit: got %v, want an error that names c3", err)
 	}
