@@ -135,7 +135,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	run, err := engine.PrepareRun(ctx, engine.Test{
 		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
 		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
-		Pace: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
+		TimeLimits: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
 	}, engine.Env{
 		Store: thirdparty.Store{
 			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.NewDriverProtocol(able, open),

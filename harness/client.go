@@ -133,8 +133,8 @@ type Scrubber interface {
 // A Quiescer is a target that can report whether it is quiescent: its nodes have no background work
 // left.
 type Quiescer interface {
-	// Quiet returns "" if no hints are pending and all replicas have compared equal since the last
-	// write. Otherwise it describes the remaining work. The nodes in mayBeDown need not answer,
-	// because a fault has damaged their data.
-	Quiet(ctx context.Context, c Cluster, mayBeDown []NodeID) (reason string, err error)
+	// PendingWork returns "" if no hints are pending and all replicas have compared equal since the
+	// last write. Otherwise it describes the remaining work. The nodes in mayBeDown need not
+	// answer, because a fault has damaged their data.
+	PendingWork(ctx context.Context, c Cluster, mayBeDown []NodeID) (reason string, err error)
 }

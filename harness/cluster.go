@@ -130,17 +130,17 @@ type ClockSkewer interface {
 type DiskFaulter interface {
 	// DiskFaults lists the disk faults that the cluster supports, as Disk constants.
 	DiskFaults() []string
-	// Disturb injects a disk fault, replacing the node's earlier one. If the fault is not
+	// InjectDiskFault injects a disk fault, replacing the node's earlier one. If the fault is not
 	// [DiskFault.Valid] or not supported, it returns an error and changes nothing. To corrupt
 	// files, the node must be dead and have such files.
-	Disturb(ctx context.Context, n NodeID, f DiskFault) error
-	// Undisturb heals the fault, if there is one. A process that has stopped using its disk may
+	InjectDiskFault(ctx context.Context, n NodeID, f DiskFault) error
+	// HealDiskFault heals the fault, if there is one. A process that has stopped using its disk may
 	// need a restart. Corrupted files are restored unless they have changed since; the node must be
 	// dead for that.
-	Undisturb(ctx context.Context, n NodeID) error
-	// Disturbed counts the operations that the current fault has hit, or the files that it has
+	HealDiskFault(ctx context.Context, n NodeID) error
+	// DiskFaultHits counts the operations that the current fault has hit, or the files that it has
 	// damaged. Without a fault it is 0.
-	Disturbed(ctx context.Context, n NodeID) (uint64, error)
+	DiskFaultHits(ctx context.Context, n NodeID) (uint64, error)
 }
 
 // A LogFetcher can return everything that a node has logged since it was created.

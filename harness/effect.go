@@ -13,7 +13,7 @@ const (
 	KillsNodes                        // processes end, and are restarted when the fault is healed
 	MayRestart                        // a node may run a new process afterwards
 	DropsUnsynced                     // a real disk loses what was not synced
-	DisturbsDisk                      // a disk is slow, fails, or has damaged files
+	ImpairsDisk                       // a disk is slow, fails, or has damaged files
 	SkewsClocks                       // wall clocks are wrong
 	ChangesMembers                    // nodes join or leave the cluster
 	RunsTask                          // an administrative task runs, such as a backup
@@ -47,7 +47,7 @@ var faultEffects = map[string]Effect{
 	"power":      KillsNodes | MayRestart | DropsUnsynced | NeedsRealNodes,
 	"crash":      KillsNodes | MayRestart | TracesCalls | NeedsRealNodes,
 	"stall":      HoldsThread | TracesCalls | NeedsRealNodes,
-	"disk":       DisturbsDisk | MayRestart,
+	"disk":       ImpairsDisk | MayRestart,
 	"membership": ChangesMembers | MayRestart,
 	"operator":   RunsTask,
 	"script":     NeedsRealNodes | RunsUserCode,
@@ -81,7 +81,7 @@ var faultEffects = map[string]Effect{
 	"membership=rewind":  losesDiskOnHeal | rewindsDisk,
 
 	"operator=" + TaskDrain:        RefusesClients,
-	"operator=" + TaskIntervention: DisturbsDisk | MayRestart,
+	"operator=" + TaskIntervention: ImpairsDisk | MayRestart,
 }
 
 // Does reports whether the fault has any of the effects. A fault of an unknown kind has none.

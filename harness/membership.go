@@ -21,7 +21,7 @@ type Resizer interface {
 	// Spares lists the added machines, oldest first.
 	Spares() []NodeID
 	// Wipe empties the disk of a dead node. Its next process starts like an added machine, under a
-	// new name (see [Life]). A live node is an error.
+	// new name (see [NodeAfterWipes]). A live node is an error.
 	Wipe(ctx context.Context, n NodeID) error
 }
 
@@ -36,19 +36,19 @@ type Rewinder interface {
 	Rewind(ctx context.Context, n NodeID) error
 }
 
-// Life returns the name of the node on a machine whose disk has been wiped the given number of
-// times: n3 at first, then n3.2, n3.3 and so on. The name changes because a store may refuse the
-// name of a former member.
-func Life(machine NodeID, wiped int) NodeID {
+// NodeAfterWipes returns the name of the node on a machine whose disk has been wiped the given
+// number of times: n3 at first, then n3.2, n3.3 and so on. The name changes because a store may
+// refuse the name of a former member.
+func NodeAfterWipes(machine NodeID, wiped int) NodeID {
 	if wiped == 0 {
 		return machine
 	}
 	return NodeID(fmt.Sprintf("%s.%d", machine, wiped+1))
 }
 
-// Machine returns the machine on which a node runs: n3 for n3.2. Outside of membership changes the
-// harness uses only names of machines.
-func Machine(n NodeID) NodeID {
+// MachineOf returns the machine on which a node runs: n3 for n3.2. Outside of membership changes
+// the harness uses only names of machines.
+func MachineOf(n NodeID) NodeID {
 	machine, _, _ := strings.Cut(string(n), ".")
 	return NodeID(machine)
 }
@@ -81,9 +81,9 @@ type Admitter interface {
 // ErrPending marks the error of a step that has not failed, but needs more time.
 var ErrPending = errors.New("still in progress")
 
-// A Roster is a target whose clients must use only current members, because responses from other
-// nodes are undefined.
-type Roster interface {
+// A MemberLister is a target whose clients must use only current members, because responses from
+// other nodes are undefined.
+type MemberLister interface {
 	// Members returns the nodes that clients may use now, in a fixed order. It does not block.
 	Members(c Cluster) []NodeID
 }
@@ -102,10 +102,11 @@ type Mover interface {
 	FinishMove(ctx context.Context, c Cluster, n NodeID) error
 }
 
-// Rivals is a [Weigher] that can make conflicting membership changes.
-type Rivals interface {
-	// WeighTwice commits two different capacities for a member, at two nodes at once.
-	WeighTwice(ctx context.Context, c Cluster, n NodeID) error
+// ConflictingChanger is a [Weigher] that can make conflicting membership changes.
+type ConflictingChanger interface {
+	// CommitConflictingCapacities commits two different capacities for a member, at two nodes at
+	// once.
+	CommitConflictingCapacities(ctx context.Context, c Cluster, n NodeID) error
 	// Abort cancels the change in progress. It is not an error if it is too late for that.
 	Abort(ctx context.Context, c Cluster) error
 }
@@ -113,7 +114,7 @@ type Rivals interface {
 // A MemberView is one node's view of the membership.
 type MemberView struct {
 	Members []NodeID // machines of the members, sorted
-	Nodes   []NodeID // nodes that run on them, in the same order; see [Life]
+	Nodes   []NodeID // nodes that run on them, in the same order; see [NodeAfterWipes]
 	// this node believes that the last change is complete: no data is left to move
 	Settled bool
 }
@@ -121,5 +122,5 @@ type MemberView struct {
 // A TargetAware nemesis needs the target to inject its faults, for example membership changes. The
 // runner calls Meet once, before Check.
 type TargetAware interface {
-	Meet(t Target)
+	SetTarget(t Target)
 }

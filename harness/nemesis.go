@@ -85,10 +85,10 @@ type Evidence struct {
 	Problems []string `json:"problems,omitempty"`
 	// one of the Problems is that the fault happened to have nothing to affect
 	Missed bool `json:"missed,omitempty"`
-	// for a fault with a Point: the one at which a thread was held, and see [Sighting.Passed]
+	// for a fault with a Point: the one at which a thread was held, and see [PointStatus.Passed]
 	Reached *Point   `json:"reached,omitempty"`
 	Passed  []string `json:"passed,omitempty"`
-	// for a fault that has not reached its Point: see [Sighting.MissingFunction]
+	// for a fault that has not reached its Point: see [PointStatus.MissingFunction]
 	MissingFunction string `json:"missing_function,omitempty"`
 	// for a power loss, a crash, or damage to files: why its nodes had nothing to lose
 	Idle string `json:"idle,omitempty"`
@@ -115,9 +115,9 @@ type MemberChange struct {
 	TookBefore time.Duration `json:"took_before,omitempty"`
 }
 
-// Proven reports whether the fault was verified: it was injected, stayed active until it was
+// IsVerified reports whether the fault was verified: it was injected, stayed active until it was
 // healed, and was healed. It is false without probes or without an injection time.
-func (e Evidence) Proven() bool {
+func (e Evidence) IsVerified() bool {
 	return len(e.Problems) == 0 && len(e.Probes) > 0 && e.Injected > 0 && e.Healed >= e.Injected
 }
 

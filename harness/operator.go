@@ -26,19 +26,19 @@ type Rotation int
 
 // Steps of replacing credentials.
 const (
-	Trust Rotation = iota // everyone trusts a new CA and the current one, but no older one
-	Issue                 // everyone gets certificates from the new CA, and operators a new token
-	Spoil                 // empties the nodes' key and token files until the next Issue
+	TrustNewCA           Rotation = iota // everyone trusts a new CA and the current one, but no older one
+	IssueCredentials                     // everyone gets certificates from the new CA, and operators a new token
+	EmptyCredentialFiles                 // empties the nodes' key and token files until the next Issue
 )
 
 // A Rotator is a cluster that can replace the credentials of nodes and clients while they run.
 type Rotator interface {
 	// Rotate does a step. Calls must not overlap.
 	Rotate(Rotation) error
-	// Strangers returns the indices of clients that the nodes must not accept as operators. There
-	// are none if the cluster runs without credentials.
-	Strangers() []int
-	// Newcomers returns the indices of two operator clients that have not connected yet. The first
-	// has a current certificate, the second the one that was replaced last.
-	Newcomers() (present, former int)
+	// UnauthorizedClients returns the indices of clients that the nodes must not accept as
+	// operators. There are none if the cluster runs without credentials.
+	UnauthorizedClients() []int
+	// UnconnectedOperators returns the indices of two operator clients that have not connected yet.
+	// The first has a current certificate, the second the one that was replaced last.
+	UnconnectedOperators() (present, former int)
 }

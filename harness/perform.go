@@ -52,8 +52,8 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	} else if err == nil { // a history containing invalid JSON could not be loaded
 		err = fmt.Errorf("the client's result is not valid JSON with unique names: %.200q", got.Result)
 	}
-	if b, able := c.(Blamer); able && err != nil {
-		op.Blamed = b.Blames(err)
+	if b, able := c.(RejectionClassifier); able && err != nil {
+		op.Blamed = b.IsRejection(err)
 	}
 	return Complete(op, err)
 }
@@ -64,6 +64,7 @@ func (w Workload) Perform(ctx context.Context, c Client, op Op) Op {
 	return Perform(ctx, c, op, w.Read, w.Write)
 }
 
-// A Blamer is a [Client] that can classify errors: Blames reports whether an error says that the
-// request was invalid or that stored data is corrupt. Workloads never send invalid requests.
-type Blamer interface{ Blames(err error) bool }
+// A RejectionClassifier is a [Client] that can classify errors: Blames reports whether an error
+// says that the request was invalid or that stored data is corrupt. Workloads never send invalid
+// requests.
+type RejectionClassifier interface{ IsRejection(err error) bool }

@@ -169,7 +169,7 @@ func TestOnlyAnObservedFaultIsProven(t *testing.T) {
 		{name: "healed before it was in force", e: Evidence{Injected: 2, Healed: 1, Probes: seen}},
 		{name: "nobody looked", e: Evidence{Injected: 1, Healed: 2}},
 	} {
-		if got := c.e.Proven(); got != c.want {
+		if got := c.e.IsVerified(); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}

@@ -9,7 +9,7 @@ type Plan struct {
 	Suite       string        `json:"suite"`
 	Workload    string        `json:"workload"`
 	Nemesis     string        `json:"nemesis"`
-	World       string        `json:"world"`
+	Backend     string        `json:"world"`
 	Target      string        `json:"target"`
 	Seed        uint64        `json:"seed"`
 	Nodes       []NodeID      `json:"nodes"`
@@ -41,17 +41,17 @@ type Plan struct {
 // the reference store, whose workloads define its guarantees; only Where is set if the run did not
 // start its nodes.
 type Terms struct {
-	Promise   ConsistencyModel `json:"promise"` // what the store claims
-	Says      string           `json:"says"`    // as a phrase: "linearizability for registers"
+	Model     ConsistencyModel `json:"promise"` // what the store claims
+	Guarantee string           `json:"says"`    // as a phrase: "linearizability for registers"
 	Abilities                  // what its clients can do
 	// the store's version, if the run installed it from packages
 	Version string `json:"version,omitempty"`
 	// settings of the store or its clients
 	Settings map[string]string `json:"settings,omitempty"`
 	// prefix of all keys in the store, so that runs do not see each other's data
-	Prefix string     `json:"prefix,omitempty"`
-	Where  Where      `json:"where,omitzero"` // which store it was, to repeat the run
-	Pace   TimeLimits `json:"pace,omitzero"`  // the run's time limits
+	Prefix     string     `json:"prefix,omitempty"`
+	Where      Where      `json:"where,omitzero"` // which store it was, to repeat the run
+	TimeLimits TimeLimits `json:"pace,omitzero"`  // the run's time limits
 
 	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
 	Availability string `json:"availability,omitempty"`
@@ -99,7 +99,7 @@ type Replication struct {
 
 // Listings is what a store claims about the answers to [Scan].
 type Listings struct {
-	Promise ConsistencyModel `json:"promise,omitempty"` // empty: [EventuallyOne]
+	Model   ConsistencyModel `json:"promise,omitempty"` // empty: [EventuallyOne]
 	Ordered bool             `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
 	Rows    bool             `json:"rows,omitempty"`    // they include the keys that [PutFields] has created
 
@@ -129,7 +129,7 @@ const (
 
 // ThirdParty reports whether the plan tests a third-party store. Only such plans have a
 // consistency model in their Terms.
-func (p Plan) ThirdParty() bool { return p.Terms.Promise != "" }
+func (p Plan) ThirdParty() bool { return p.Terms.Model != "" }
 
 // TimeLimits holds the time limits that a run allows a store. A zero field means the default.
 type TimeLimits struct {
@@ -177,9 +177,9 @@ type Abilities struct {
 	// answers carry a token, and a put with it supersedes what the token covers
 	Contexts bool `json:"contexts,omitempty"`
 	// the store may apply an indeterminate write twice
-	Doubles bool `json:"doubles,omitempty"`
+	MayApplyTwice bool `json:"doubles,omitempty"`
 	// tombstones are garbage collected, so a fully replicated delete may leave no trace
-	Collects bool `json:"collects,omitempty"`
+	CollectsTombstones bool `json:"collects,omitempty"`
 	// an [Add] to a counter may have a negative amount
 	Decrements bool `json:"decrements,omitempty"`
 	// [Add] and [Append] read the whole value and write it back, so last-write-wins may lose them
@@ -196,13 +196,13 @@ type Skip struct {
 	Why  string `json:"why"`
 }
 
-// MustFind reports whether this is a control run, in which the checkers are expected to find a
-// violation.
-func (p Plan) MustFind() bool { return p.Control || p.Mutant != "" }
+// ExpectsViolation reports whether this is a control run, in which the checkers are expected to
+// find a violation.
+func (p Plan) ExpectsViolation() bool { return p.Control || p.Mutant != "" }
 
-// Word returns a verdict for display. A violation in a control run is an "expected failure".
-func (p Plan) Word(v Verdict) string {
-	if v == Invalid && p.MustFind() {
+// VerdictText returns a verdict for display. A violation in a control run is an "expected failure".
+func (p Plan) VerdictText(v Verdict) string {
+	if v == Invalid && p.ExpectsViolation() {
 		return "expected failure"
 	}
 	return string(v)

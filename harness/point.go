@@ -90,17 +90,18 @@ func (p Point) Valid() error {
 
 // A ThreadHolder is a cluster that can hold one thread of a node while its other threads run.
 type ThreadHolder interface {
-	// Aim makes the node hold the first thread that reaches the point. It replaces an earlier aim.
-	// For a point with Starting set, the node must be dead, and is watched from its next start.
-	Aim(ctx context.Context, n NodeID, p Point) error
-	// Aimed returns what has happened since Aim.
-	Aimed(ctx context.Context, n NodeID) (Sighting, error)
+	// ArmPoint makes the node hold the first thread that reaches the point. It replaces an earlier
+	// aim. For a point with Starting set, the node must be dead, and is watched from its next
+	// start.
+	ArmPoint(ctx context.Context, n NodeID, p Point) error
+	// PointStatus returns what has happened since Aim.
+	PointStatus(ctx context.Context, n NodeID) (PointStatus, error)
 	// Release ends the aim, and resumes a thread that is held.
 	Release(ctx context.Context, n NodeID) error
 }
 
-// A Sighting is what a [ThreadHolder] has observed.
-type Sighting struct {
+// A PointStatus is what a [ThreadHolder] has observed.
+type PointStatus struct {
 	Reached *Point `json:"reached,omitempty"` // nil until a thread has reached the point
 	Held    bool   `json:"held,omitempty"`    // that thread is still held
 	// Previous names the node's last call on a data file before the point, if it was observed.

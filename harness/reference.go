@@ -45,8 +45,8 @@ type StoreOptions struct {
 	// Sessions makes clients use the client library's sessions, which track the versions they have
 	// seen.
 	Sessions bool `json:"sessions,omitempty"`
-	// Together makes clients batch each request with requests for other keys.
-	Together bool `json:"together,omitempty"`
+	// BatchesRequests makes clients batch each request with requests for other keys.
+	BatchesRequests bool `json:"together,omitempty"`
 	// Hedged makes reads ask a second node if the first one is slow.
 	Hedged bool `json:"hedged,omitempty"`
 	// TombstoneInterval is how often a node scans for tombstones to collect. 0: nodes keep all
@@ -76,9 +76,9 @@ type StoreOptions struct {
 	// R and W are the nodes' own defaults, for requests and buckets that name none. 0: the store's.
 	R int `json:"r,omitempty"`
 	W int `json:"w,omitempty"`
-	// Grown makes a simulated cluster start as one node with one replica of each key. The other
-	// nodes join under a separate load before the workload starts.
-	Grown bool `json:"grown,omitempty"`
+	// GrowsFromOneNode makes a simulated cluster start as one node with one replica of each key.
+	// The other nodes join under a separate load before the workload starts.
+	GrowsFromOneNode bool `json:"grown,omitempty"`
 	// Upgrading makes half of the simulated processes also speak the next protocol version.
 	Upgrading bool `json:"upgrading,omitempty"`
 	// Release makes a simulated five-node cluster start from disks written by this release. The

@@ -42,7 +42,7 @@ type Result struct {
 
 // Found reports whether a control run found the violation that it was expected to find, and no other.
 func (r Result) Found() bool {
-	return r.Verdict == Invalid && r.Plan.MustFind() && !slices.ContainsFunc(r.Findings, r.isUnexpected)
+	return r.Verdict == Invalid && r.Plan.ExpectsViolation() && !slices.ContainsFunc(r.Findings, r.isUnexpected)
 }
 
 // isUnexpected reports whether a finding is a violation that the plan does not list as expected.
@@ -57,7 +57,7 @@ func (r Result) isUnexpected(f Finding) bool {
 // Word returns the verdict for display. If [Result.Found] is true, that is "expected failure".
 func (r Result) Word() string {
 	if r.Found() {
-		return r.Plan.Word(r.Verdict)
+		return r.Plan.VerdictText(r.Verdict)
 	}
 	return string(r.Verdict)
 }

@@ -40,8 +40,8 @@ type Checker interface {
 // A PlanAware checker also needs the plan of the run, for example the quorums that requests asked
 // for.
 type PlanAware interface {
-	// Brief returns a checker for runs of this plan. The receiver does not change.
-	Brief(p Plan) Checker
+	// WithPlan returns a checker for runs of this plan. The receiver does not change.
+	WithPlan(p Plan) Checker
 }
 
 // A Finding is one checker's result.

@@ -30,9 +30,9 @@ type Workload struct {
 	// gets the key "" if operations had none. The history has it as a [ReplicaRead] whose Action is
 	// its function. Optional: by default the target reads each key.
 	FinalRead func(key string) Op
-	// Rest is the longest time for which the workload leaves a key idle on purpose; optional. The
-	// load should last twice as long.
-	Rest time.Duration
+	// KeyIdleTime is the longest time for which the workload leaves a key idle on purpose;
+	// optional. The load should last twice as long.
+	KeyIdleTime time.Duration
 	// LocalReads asks for a [GetLocal] on every node before each round of final reads of a key.
 	LocalReads bool
 	// CrashReads asks for samples of the nodes' copies by [GetLocal], and for their check: during
@@ -44,12 +44,12 @@ type Workload struct {
 	// KeepsRate lets a thread go on under a fault while its request hangs, if no other is free. The
 	// generator then gets an [Info], and the history gets the true outcome when it arrives.
 	KeepsRate bool
-	// Unsettled returns the keys of a history that have not converged by their last final reads.
-	// The runner reads these again until its deadline. Optional: the default is the keys on which
-	// the replicas disagree.
-	Unsettled func(ctx context.Context, h []Op) (keys []string)
-	// UnsettledPerKey allows Unsettled to get a long history in batches of keys.
-	UnsettledPerKey bool
+	// UnconvergedKeys returns the keys of a history that have not converged by their last final
+	// reads. The runner reads these again until its deadline. Optional: the default is the keys on
+	// which the replicas disagree.
+	UnconvergedKeys func(ctx context.Context, h []Op) (keys []string)
+	// UnconvergedPerKey allows Unsettled to get a long history in batches of keys.
+	UnconvergedPerKey bool
 
 	Terms Terms // for third-party stores
 	// Adjustable names the fields of Terms.Traffic that the workload follows, such as [AdjustKeys].

@@ -57,8 +57,8 @@ var clockFaults = Kind{
 	},
 	Containers:     "a patch of each process's vDSO",
 	Simulated:      "the store's clock",
-	Proof:          "the patch, read back from each process; the measured offset",
-	Able:           hasCapability[harness.ClockSkewer],
+	Verification:   "the patch, read back from each process; the measured offset",
+	IsSupportedBy:  hasCapability[harness.ClockSkewer],
 	capability:     "skew clocks",
 	whyUnsupported: "that needs permission to trace the store's processes, which its pods lack",
 }

@@ -38,9 +38,9 @@ func compose(parts []harness.Nemesis) *composedNemesis {
 	return c
 }
 
-// Possible composes those of the nemeses that the cluster supports. Check determines which these
-// are; until then it includes all of them. Its name lists the remaining ones.
-func Possible(parts ...harness.Nemesis) harness.Nemesis {
+// ComposeSupported composes those of the nemeses that the cluster supports. Check determines which
+// these are; until then it includes all of them. Its name lists the remaining ones.
+func ComposeSupported(parts ...harness.Nemesis) harness.Nemesis {
 	return &supportedNemeses{Nemesis: Compose(parts...), parts: parts}
 }
 
@@ -93,8 +93,10 @@ func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster) error {
 	return n.Check(cl)
 }
 
-// Meet passes the target to all nemeses, because Check has not selected any yet.
-func (s *supportedNemeses) Meet(t harness.Target) { (&composedNemesis{parts: s.parts}).Meet(t) }
+// SetTarget passes the target to all nemeses, because Check has not selected any yet.
+func (s *supportedNemeses) SetTarget(t harness.Target) {
+	(&composedNemesis{parts: s.parts}).SetTarget(t)
+}
 
 // Skipped lists the unsupported nemeses, and the faults that the remaining ones skip.
 func (s *supportedNemeses) Skipped() []harness.Skip {
@@ -135,10 +137,10 @@ func (c *composedNemesis) kinds() []string {
 	return all
 }
 
-func (c *composedNemesis) Meet(t harness.Target) {
+func (c *composedNemesis) SetTarget(t harness.Target) {
 	for _, n := range c.parts {
 		if a, ok := n.(harness.TargetAware); ok {
-			a.Meet(t)
+			a.SetTarget(t)
 		}
 	}
 }

@@ -95,9 +95,9 @@ func TestFuncWaitsForItsPausedNode(t *testing.T) {
 		if err == nil {
 			err = n.Heal(t.Context(), c, f, &e, now)
 		}
-		if err != nil || !e.Proven() || e.Injected < 3*time.Second {
+		if err != nil || !e.IsVerified() || e.Injected < 3*time.Second {
 			t.Errorf("injected at %v, verified %t: %s %v; want verified, at 3s or later",
-				e.Injected, e.Proven(), joinProblems(e), err)
+				e.Injected, e.IsVerified(), joinProblems(e), err)
 		}
 	})
 }

@@ -76,9 +76,9 @@ var crashFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Crash{Names: names, Timing: t}
 	},
-	Containers: "ptrace holds a thread, then as `kill` or `power`",
-	Proof:      "the point at which a thread was held; the state of each process",
-	Able: func(c harness.Cluster) bool {
+	Containers:   "ptrace holds a thread, then as `kill` or `power`",
+	Verification: "the point at which a thread was held; the state of each process",
+	IsSupportedBy: func(c harness.Cluster) bool {
 		return hasCapability[harness.ThreadHolder](c) && hasCapability[harness.Killer](c)
 	},
 	capability:     "hold threads",
@@ -129,8 +129,8 @@ func (x *Crash) Name() string { return crashFaults.flagValue(x.Names) }
 
 func (x *Crash) kinds() []string { return []string{CrashKind} }
 
-// Meet records the target, whose hooks lead its nodes to rare crash points.
-func (x *Crash) Meet(t harness.Target) { x.store, _ = t.(maintainableStore) }
+// SetTarget records the target, whose hooks lead its nodes to rare crash points.
+func (x *Crash) SetTarget(t harness.Target) { x.store, _ = t.(maintainableStore) }
 
 // Check requires a cluster that can hold threads and kill nodes, and for some faults one that can
 // cut the power.
@@ -170,7 +170,7 @@ func (x *Crash) Inject(
 ) (harness.Evidence, error) {
 	e, reg := evidenceRecorder{&harness.Evidence{}, now}, x.registry()
 	loses := f.Does(harness.DropsUnsynced)
-	if !crashFaults.Able(c) || len(f.Nodes) == 0 || f.Point == nil || loses && !powerFaults.Able(c) {
+	if !crashFaults.IsSupportedBy(c) || len(f.Nodes) == 0 || f.Point == nil || loses && !powerFaults.IsSupportedBy(c) {
 		e.addProblem("the cluster cannot do that, or the fault names no node, or no point")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}

@@ -31,14 +31,14 @@ type threadHoldingCluster struct {
 	idleUntil map[harness.NodeID]time.Time
 }
 
-func (c *threadHoldingCluster) Aim(_ context.Context, n harness.NodeID, p harness.Point) error {
+func (c *threadHoldingCluster) ArmPoint(_ context.Context, n harness.NodeID, p harness.Point) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.aims[n], c.idleUntil[n] = p, time.Now().Add(c.delays[n])
 	return c.failure
 }
 
-func (c *threadHoldingCluster) Aimed(_ context.Context, n harness.NodeID) (s harness.Sighting, _ error) {
+func (c *threadHoldingCluster) PointStatus(_ context.Context, n harness.NodeID) (s harness.PointStatus, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, files := c.aims[n], c.files[n]
@@ -100,15 +100,15 @@ func probesOf(e harness.Evidence) (all string) {
 func TestCrashSaysWhereItsNodesWere(t *testing.T) {
 	one, writes := []harness.NodeID{"n1"}, map[harness.NodeID][]string{"n1": {"wal"}}
 	e := (&threadHoldingCluster{files: writes}).injectAndHeal(t, new(Crash), harness.Fault{Name: "start", Nodes: one})
-	if !e.Proven() || !strings.Contains(probesOf(e), "n1 was held before writing wal at start-up") {
+	if !e.IsVerified() || !strings.Contains(probesOf(e), "n1 was held before writing wal at start-up") {
 		t.Errorf("got %s%s, want a verified hold before writing wal at start-up", probesOf(e), joinProblems(e))
 	}
 	e = new(threadHoldingCluster).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
-	if !e.Proven() || e.Reached != nil || !strings.Contains(probesOf(e), "did not come to") {
+	if !e.IsVerified() || e.Reached != nil || !strings.Contains(probesOf(e), "did not come to") {
 		t.Errorf("an idle node: got %s%s; want it verified, with the point not reached", probesOf(e), joinProblems(e))
 	}
 	e = (&threadHoldingCluster{failure: errors.New("refused")}).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
-	if e.Proven() || !strings.Contains(joinProblems(e), "refused") {
+	if e.IsVerified() || !strings.Contains(joinProblems(e), "refused") {
 		t.Errorf("without a tracer: got %s", joinProblems(e))
 	}
 }
@@ -131,12 +131,12 @@ func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
 		}
 		f, queue := harness.Fault{Name: name, Nodes: []harness.NodeID{"n1", "n2"}}, new(crashpoint.Queue)
 
-		if e := c.injectAndHeal(t, &Crash{Queue: queue}, f); !e.Proven() || e.Reached != nil {
+		if e := c.injectAndHeal(t, &Crash{Queue: queue}, f); !e.IsVerified() || e.Reached != nil {
 			t.Errorf("%s: got %s%s, want a first fault that only watches", name, probesOf(e), joinProblems(e))
 		}
 		for _, file := range []string{"db", "wal", "db"} {
 			e := c.injectAndHeal(t, &Crash{Queue: queue}, f)
-			if !e.Proven() || strings.Count(probesOf(e), "was held before writing "+file) != 2 {
+			if !e.IsVerified() || strings.Count(probesOf(e), "was held before writing "+file) != 2 {
 				t.Errorf("%s: got %s%s, want both nodes held at %s", name, probesOf(e), joinProblems(e), file)
 			}
 			if strings.Contains(probesOf(e), "second kill") {
@@ -185,10 +185,11 @@ func TestDegradedCrashHoldsTheNodesThatHaveTheLastWrites(t *testing.T) {
 
 	var runs []string
 	crash := &Crash{Queue: queue}
-	crash.Meet(flushingStore{runs: &runs})
+	crash.SetTarget(flushingStore{runs: &runs})
 	e := c.injectAndHeal(t, crash, f)
 
-	if got := probesOf(e); !e.Proven() || strings.Count(got, "was held") != 2 || strings.Contains(got, "n3 was held") {
+	if got := probesOf(e); !e.IsVerified() || strings.Count(got, "was held") != 2 ||
+		strings.Contains(got, "n3 was held") {
 		t.Errorf("got %s%s, want n1 and n2 held", got, joinProblems(e))
 	}
 
@@ -223,12 +224,12 @@ func TestOnlyCrashAtEachPointRunsHooks(t *testing.T) {
 		for range 2 { // the first fault only watches
 			c.files = map[harness.NodeID][]string{"n1": {"wal"}}
 			crash := &Crash{Queue: queue}
-			crash.Meet(compactingStore{cluster: c})
+			crash.SetTarget(compactingStore{cluster: c})
 			e = c.injectAndHeal(t, crash, harness.Fault{Name: name, Nodes: []harness.NodeID{"n1"}})
 		}
 
 		got := strings.Contains(probesOf(e), "n1 began the hooks: compact\nn1 was held before writing table")
-		if got != want || !e.Proven() {
+		if got != want || !e.IsVerified() {
 			t.Errorf("%s: got %s%s, want a crash within the hook: %t", name, probesOf(e), joinProblems(e), want)
 		}
 	}
@@ -248,7 +249,7 @@ func TestCrashRecordsHooksThatSucceedOnNoNode(t *testing.T) {
 	failure := errors.New("exit status 1")
 	c := &threadHoldingCluster{files: map[harness.NodeID][]string{"n1": {"wal"}, "n2": {"wal"}}}
 	crash := new(Crash)
-	crash.Meet(hookResults{byNode: map[harness.NodeID]map[string]error{
+	crash.SetTarget(hookResults{byNode: map[harness.NodeID]map[string]error{
 		"n1": {"compact": failure, "flush": nil, "typo": failure},
 		"n2": {"compact": nil, "flush": failure, "typo": failure},
 	}})
@@ -269,7 +270,7 @@ func TestStallIsVerifiedOnlyIfAThreadWasHeldToTheEnd(t *testing.T) {
 		"was held: denied": {files: writes, failure: errors.New("denied")},
 	} {
 		e := c.injectAndHeal(t, new(Stall), harness.Fault{Nodes: []harness.NodeID{"n1"}})
-		if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
+		if e.IsVerified() != (want == "") || !strings.Contains(joinProblems(e), want) {
 			t.Errorf("got %q, want %q", joinProblems(e), want)
 		}
 	}

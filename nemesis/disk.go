@@ -96,8 +96,8 @@ var diskFaults = Kind{
 	},
 	Containers:     "ptrace, and changes to the volume's files",
 	Simulated:      "a simulated disk",
-	Proof:          "the number of calls that were hit",
-	Able:           hasCapability[harness.DiskFaulter],
+	Verification:   "the number of calls that were hit",
+	IsSupportedBy:  hasCapability[harness.DiskFaulter],
 	capability:     "disturb disks",
 	whyUnsupported: "disk faults need nodes in Docker, or the reference store",
 }
@@ -220,7 +220,7 @@ func (d *Disk) Inject(
 		if k, ok := c.(harness.Killer); ok && f.Disk.Fails() && hasCapability[ThirdPartyDisks](c) {
 			reg.tolerateExit(n, f.ID, k)
 		}
-		if err := cl.Disturb(ctx, n, *f.Disk); err != nil {
+		if err := cl.InjectDiskFault(ctx, n, *f.Disk); err != nil {
 			e.addProblem("the disk of %s was not disturbed: %v", n, err)
 			errs = append(errs, fmt.Errorf("disturb %s: %w", n, err))
 		}
@@ -276,7 +276,7 @@ func (d *Disk) Heal(
 
 	var errs []error
 	for _, n := range f.Nodes {
-		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
+		err := reg.retry(ctx, func() error { return cl.HealDiskFault(ctx, n) })
 		if err == nil && f.Disk.Full && hasCapability[ThirdPartyDisks](c) {
 			err = reg.withoutLock(ctx, func() error {
 				ctxtime.Sleep(ctx, runTimeAfterDiskFull)
@@ -331,7 +331,7 @@ func (d *Disk) expectAffectedCalls(ctx context.Context, e evidenceRecorder, cl h
 	// nodes that use the disks.
 	_ = d.registry().retry(brief, func() error {
 		if slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
-			hit, err := cl.Disturbed(brief, n)
+			hit, err := cl.DiskFaultHits(brief, n)
 			return hit > 0 || err != nil
 		}) {
 			return nil
@@ -340,7 +340,7 @@ func (d *Disk) expectAffectedCalls(ctx context.Context, e evidenceRecorder, cl h
 	})
 
 	for _, n := range f.Nodes {
-		hit, err := cl.Disturbed(ctx, n)
+		hit, err := cl.DiskFaultHits(ctx, n)
 		if err != nil {
 			e.addProblem("during: the affected disk operations of %s could not be counted: %v", n, err)
 			continue
@@ -364,7 +364,7 @@ func (d *Disk) expectNoAffectedCalls(
 	ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, when string, n harness.NodeID,
 ) {
 	e.checkNodeState(when, n, "hit by its disk", false, func() (bool, error) {
-		hit, err := cl.Disturbed(ctx, n)
+		hit, err := cl.DiskFaultHits(ctx, n)
 		return hit > 0, err
 	})
 }

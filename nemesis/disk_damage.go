@@ -85,7 +85,7 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 // damageFiles damages a node's files, and records how.
 func (e evidenceRecorder) damageFiles(ctx context.Context, c harness.Cluster, n harness.NodeID, f harness.Fault) error {
 	return e.applyAndRecordDamage(ctx, c, phaseDuring, n, func() error {
-		return c.(harness.DiskFaulter).Disturb(ctx, n, *f.Disk)
+		return c.(harness.DiskFaulter).InjectDiskFault(ctx, n, *f.Disk)
 	})
 }
 
@@ -94,7 +94,7 @@ func (e evidenceRecorder) damageFiles(ctx context.Context, c harness.Cluster, n 
 func (e evidenceRecorder) recordDamagedFileCount(
 	ctx context.Context, cl harness.DiskFaulter, n harness.NodeID, f harness.Fault,
 ) {
-	hit, err := cl.Disturbed(ctx, n)
+	hit, err := cl.DiskFaultHits(ctx, n)
 	e.Hit += hit
 
 	what := fmt.Sprintf("%s: %d files were damaged", n, hit)
@@ -118,14 +118,14 @@ func (d *Disk) healDamage(ctx context.Context, e evidenceRecorder, c harness.Clu
 	reg := d.registry()
 	var errs []error
 	for _, n := range f.Nodes {
-		hit, err := cl.Disturbed(ctx, n)
+		hit, err := cl.DiskFaultHits(ctx, n)
 		if err == nil && hit == 0 {
 			continue // the node was skipped, or never damaged
 		}
 		removeFaultMark(reg.dead, n, f.ID)
 		reg.markDead(n, f.ID)
 		err = errors.Join(err, reg.retry(ctx, func() error {
-			return errors.Join(k.Kill(ctx, n), cl.Undisturb(ctx, n))
+			return errors.Join(k.Kill(ctx, n), cl.HealDiskFault(ctx, n))
 		}))
 		if held := removeFaultMark(reg.dead, n, f.ID); err == nil && !held {
 			err = restartDeadNode(ctx, reg, k, n, f)

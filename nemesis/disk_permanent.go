@@ -75,7 +75,7 @@ func (d *Disk) endPermanentDamageFault(
 
 	var errs []error
 	for _, n := range f.Nodes {
-		hit, err := cl.Disturbed(ctx, n)
+		hit, err := cl.DiskFaultHits(ctx, n)
 		refused := slices.Contains(d.registry().dead[n], exitCauseDamagedFiles)
 		if refused {
 			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on its files", n), true, true)
@@ -86,7 +86,7 @@ func (d *Disk) endPermanentDamageFault(
 
 		if hit > 0 && (f.Disk.RestoresCopy() || refused && !f.Disk.Empty) {
 			err = d.changeFilesWhileDead(ctx, e, phaseAfter, k, n, f, func() error {
-				return e.applyAndRecordDamage(ctx, c, phaseAfter, n, func() error { return cl.Undisturb(ctx, n) })
+				return e.applyAndRecordDamage(ctx, c, phaseAfter, n, func() error { return cl.HealDiskFault(ctx, n) })
 			})
 		}
 		if errors.Is(err, harness.ErrNothingToLose) {

@@ -32,18 +32,18 @@ func (c thirdPartyCluster) RefusesDisk(name string) error {
 	return nil
 }
 
-func (c thirdPartyCluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+func (c thirdPartyCluster) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	c.damaged[n] = c.damaged[n] || f.HarmsFile()
-	return c.Cluster.Disturb(ctx, n, f)
+	return c.Cluster.InjectDiskFault(ctx, n, f)
 }
 
-func (c thirdPartyCluster) Undisturb(ctx context.Context, n harness.NodeID) error {
+func (c thirdPartyCluster) HealDiskFault(ctx context.Context, n harness.NodeID) error {
 	c.damaged[n] = c.damaged[n] && c.unrepaired
-	return c.Cluster.Undisturb(ctx, n)
+	return c.Cluster.HealDiskFault(ctx, n)
 }
 
 func (c thirdPartyCluster) LeaveDamage(ctx context.Context, n harness.NodeID) error {
-	return c.Cluster.Undisturb(ctx, n)
+	return c.Cluster.HealDiskFault(ctx, n)
 }
 
 func (c thirdPartyCluster) Restart(ctx context.Context, n harness.NodeID) error {
@@ -95,7 +95,7 @@ func injectAndHealAll(
 	t.Helper()
 	for _, f := range faults {
 		e, err := n.Inject(t.Context(), c, f, now)
-		if err = errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+		if err = errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.IsVerified() {
 			t.Fatalf("%s: %v: %s, want a verified fault", f.ID, err, joinProblems(e))
 		}
 	}
@@ -138,13 +138,13 @@ func TestNodeThatExitsOnAFailingDiskIsStartedAgain(t *testing.T) {
 		n := Compose(&Disk{}, &Kill{})
 		full := harness.Fault{ID: "f1", Kind: DiskKind, Nodes: c.Nodes()[:1], Disk: &harness.DiskFault{Full: true}}
 		e, err := n.Inject(ctx, c, full, now)
-		c.Use("n1")
+		c.WriteToDisk("n1")
 		if err := errors.Join(err, c.Kill(ctx, "n1")); err != nil {
 			t.Fatal(err)
 		}
 		injectAndHealAll(t, n, c, now, harness.Fault{ID: "f2", Kind: KillKind, Nodes: c.Nodes()[:2]})
 		err = n.Heal(ctx, c, full, &e, now)
-		if alive, _ := c.Alive(ctx, "n1"); err != nil || !alive || !e.Proven() {
+		if alive, _ := c.Alive(ctx, "n1"); err != nil || !alive || !e.IsVerified() {
 			t.Errorf("alive %v, %v: %s; want a live node and a verified fault", alive, err, joinProblems(e))
 		}
 	})

@@ -48,7 +48,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		{
 			name: "packets, nothing done", nemesis: &Packet{}, fault: slowTwo,
 			defect: func(d *fake.Defects) {
-				d.ShapeIdle = true
+				d.ShapeNoop = true
 			}, want: "could not be counted",
 		},
 		{
@@ -60,7 +60,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		{
 			name: "packets, not healed", nemesis: &Packet{}, fault: slowTwo,
 			later: func(d *fake.Defects) {
-				d.UnshapeIdle = true
+				d.UnshapeNoop = true
 			}, want: "after: its links are shaped",
 		},
 		{name: "a clock behind", nemesis: &Clock{}, fault: bumpTwo},
@@ -85,20 +85,20 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		{
 			name: "a clock, nothing done", nemesis: &Clock{}, fault: bumpTwo,
 			defect: func(d *fake.Defects) {
-				d.SkewIdle = true
+				d.SkewNoop = true
 			}, want: "off by 0s, not by -1h0m0s",
 		},
 		{
 			name: "a jumping clock, nothing done", nemesis: &Clock{},
 			fault: clockFaultWith(harness.Skew{Offset: time.Minute, Strobe: time.Second}),
 			defect: func(d *fake.Defects) {
-				d.SkewIdle = true
+				d.SkewNoop = true
 			}, want: "no clock was seen that is off by 1m0s",
 		},
 		{
 			name: "a clock, not healed", nemesis: &Clock{}, fault: bumpTwo,
 			later: func(d *fake.Defects) {
-				d.SkewIdle = true
+				d.SkewNoop = true
 			}, want: "after: the clock of n2",
 		},
 		{name: "a disk", nemesis: &Disk{}, fault: fullTwo},
@@ -106,7 +106,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		{
 			name: "a disk, not healed", nemesis: &Disk{}, fault: fullTwo,
 			later: func(d *fake.Defects) {
-				d.UndisturbIdle = true
+				d.UndisturbNoop = true
 			}, want: "after: n2 is hit by its disk",
 		},
 	} {
@@ -120,7 +120,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 					t.Fatal(err)
 				}
 				if tt.defect != nil {
-					c.Break(tt.defect)
+					c.SetDefects(tt.defect)
 				}
 
 				e, err := tt.nemesis.Inject(ctx, c, tt.fault, now)
@@ -131,18 +131,18 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				if !tt.idle {
 					c.Send("n1", "n2")
-					c.Use("n2")
+					c.WriteToDisk("n2")
 				}
 				if tt.later != nil {
-					c.Break(tt.later)
+					c.SetDefects(tt.later)
 				}
 
 				if err := tt.nemesis.Heal(ctx, c, tt.fault, &e, now); err != nil {
 					t.Fatal(err)
 				}
 				if got := joinProblems(e); (tt.want == "") != (got == "") ||
-					!strings.Contains(got, tt.want) || e.Proven() != (tt.want == "") {
-					t.Fatalf("problems %q, want %q; proven %t", got, tt.want, e.Proven())
+					!strings.Contains(got, tt.want) || e.IsVerified() != (tt.want == "") {
+					t.Fatalf("problems %q, want %q; proven %t", got, tt.want, e.IsVerified())
 				}
 				if tt.want == "" && !c.Healthy() {
 					t.Error("the cluster is not healthy again")
@@ -167,7 +167,8 @@ func TestClockIsVerifiedOnceItsNodeResumes(t *testing.T) {
 		healed := make(chan error)
 		go func() { healed <- n.Heal(t.Context(), c, bumpTwo, &clock, now) }()
 		time.Sleep(3 * time.Second)
-		if err := errors.Join(n.Heal(t.Context(), c, pause, &paused, now), <-healed); err != nil || !clock.Proven() {
+		if err := errors.Join(n.Heal(t.Context(), c, pause, &paused, now), <-healed); err != nil ||
+			!clock.IsVerified() {
 			t.Errorf("%v, %+v; want a verified fault", err, clock)
 		}
 	})
@@ -200,7 +201,7 @@ func TestFaultOnDeadNodesWaitsForARestart(t *testing.T) {
 		}
 
 		paused := <-injected
-		if err := n.Heal(t.Context(), c, pauseTwo, &paused, now); err != nil || !paused.Proven() {
+		if err := n.Heal(t.Context(), c, pauseTwo, &paused, now); err != nil || !paused.IsVerified() {
 			t.Errorf("%v, %+v; want a verified fault", err, paused)
 		}
 	})
@@ -220,9 +221,9 @@ func TestHealWaitsBrieflyForAnEffect(t *testing.T) {
 			}
 			time.AfterFunc(time.Second, func() {
 				c.Send("n1", "n2")
-				c.Use("n2")
+				c.WriteToDisk("n2")
 			})
-			if err := tt.nemesis.Heal(t.Context(), c, tt.fault, &e, now); err != nil || !e.Proven() {
+			if err := tt.nemesis.Heal(t.Context(), c, tt.fault, &e, now); err != nil || !e.IsVerified() {
 				t.Errorf("%s: %v, %+v; want a verified fault", tt.nemesis.Name(), err, e)
 			}
 		})
@@ -239,7 +240,7 @@ func TestHealedDiskGetsANewProcess(t *testing.T) {
 		pause := harness.Fault{ID: "f3", Kind: PauseKind, Nodes: []harness.NodeID{"n4"}}
 		seen := map[string]*harness.Evidence{}
 		for _, f := range []harness.Fault{fullTwo, kill, pause} {
-			c.Use("n4")
+			c.WriteToDisk("n4")
 			e, err := n.Inject(t.Context(), c, f, now)
 			if err != nil {
 				t.Fatal(err)
@@ -265,7 +266,7 @@ func TestHealedDiskGetsANewProcess(t *testing.T) {
 		}
 
 		for id, e := range seen {
-			if !e.Proven() {
+			if !e.IsVerified() {
 				t.Errorf("%s: %+v, want a verified fault", id, e)
 			}
 		}
@@ -315,7 +316,7 @@ func TestOnlySupportedFaultsArePlanned(t *testing.T) {
 	}
 
 	lacks := map[string]bool{}
-	all := Possible(&Packet{}, &Disk{}, &Membership{})
+	all := ComposeSupported(&Packet{}, &Disk{}, &Membership{})
 	if err := all.Check(c); err != nil {
 		t.Fatal(err)
 	}
@@ -390,7 +391,7 @@ func TestPossibleKeepsOnlySupportedNemeses(t *testing.T) {
 		}{c, c.(harness.Partitioner), c.(harness.Pauser)}
 	}
 
-	n := Possible(&Partition{}, &Pause{}, &Kill{}, &Clock{})
+	n := ComposeSupported(&Partition{}, &Pause{}, &Kill{}, &Clock{})
 	if err := n.Check(cut(fake.New(5))); err != nil || n.Name() != "partition,pause" {
 		t.Errorf("got %q, %v; want \"partition,pause\"", n.Name(), err)
 	}
@@ -465,19 +466,19 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 		"it begins":  {},
 		"it refuses": {refuse: true},
 		"it is not dead": {defect: func(d *fake.Defects) {
-			d.KillIdle = true
+			d.KillNoop = true
 		}, want: "no file of n2 was damaged"},
 		"it stays so": {defect: func(d *fake.Defects) {
-			d.UndisturbIdle = true
+			d.UndisturbNoop = true
 		}, want: "after: n2 is hit by its disk"},
 		"it never begins": {defect: func(d *fake.Defects) {
-			d.RestartIdle = true
+			d.RestartNoop = true
 		}, want: "after: n2 is not alive"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, now := startFakeCluster(t)
-				c.Break(func(d *fake.Defects) {
+				c.SetDefects(func(d *fake.Defects) {
 					if tt.defect != nil {
 						tt.defect(d)
 					}
@@ -506,7 +507,7 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 
 				herr := d.Heal(ctx, c, f, &e, now)
 				if got := joinProblems(e); !strings.HasPrefix(got, tt.want) ||
-					(got == "") != (tt.want == "") || e.Proven() != (tt.want == "") {
+					(got == "") != (tt.want == "") || e.IsVerified() != (tt.want == "") {
 					t.Errorf("problems %q, want %q (%v, %v)", got, tt.want, err, herr)
 				}
 				if tt.want == "" && (!c.Healthy() || e.Hit != 1) {

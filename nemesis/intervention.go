@@ -30,7 +30,7 @@ type interventionCluster interface {
 // An interventionStore is a target that can be operated in interventions.
 type interventionStore interface {
 	harness.MemberChanger
-	harness.Rivals
+	harness.ConflictingChanger
 	optional.FenceOperator
 }
 
@@ -92,7 +92,7 @@ func (in activeIntervention) inject(ctx context.Context) error {
 	}
 
 	for _, n := range in.Full {
-		errs = append(errs, c.Disturb(ctx, n, harness.DiskFault{Full: true}))
+		errs = append(errs, c.InjectDiskFault(ctx, n, harness.DiskFault{Full: true}))
 	}
 
 	switch err := errors.Join(errs...); {
@@ -111,7 +111,8 @@ func (in activeIntervention) inject(ctx context.Context) error {
 func (in activeIntervention) replaceDisks(ctx context.Context) error {
 	var errs []error
 	for _, n := range in.Wipe {
-		err := errors.Join(in.cluster.Disturb(ctx, n, harness.DiskFault{Empty: true}), in.cluster.LeaveDamage(ctx, n))
+		err := errors.Join(in.cluster.InjectDiskFault(ctx, n, harness.DiskFault{Empty: true}),
+			in.cluster.LeaveDamage(ctx, n))
 		in.addProbe(phaseDuring, fmt.Sprintf("%s has lost its data", n), true, err == nil)
 		errs = append(errs, err)
 	}
@@ -153,10 +154,10 @@ func (in activeIntervention) heal(ctx context.Context) error {
 
 	var errs []error
 	for _, n := range in.Full {
-		hit, err := in.cluster.Disturbed(ctx, n)
+		hit, err := in.cluster.DiskFaultHits(ctx, n)
 		in.Hit += hit
 		errs = append(errs, err,
-			in.cluster.Undisturb(ctx, n), terminate(ctx, in.cluster, n), in.cluster.Restart(ctx, n))
+			in.cluster.HealDiskFault(ctx, n), terminate(ctx, in.cluster, n), in.cluster.Restart(ctx, n))
 	}
 
 	if in.Answer != "" {

@@ -83,11 +83,11 @@ var killFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}
 	},
-	Containers: "the Docker Engine sends KILL or TERM",
-	Simulated:  "power loss, or a graceful shutdown",
-	Proof:      "the state of each process",
-	Able:       hasCapability[harness.Killer],
-	capability: "kill nodes",
+	Containers:    "the Docker Engine sends KILL or TERM",
+	Simulated:     "power loss, or a graceful shutdown",
+	Verification:  "the state of each process",
+	IsSupportedBy: hasCapability[harness.Killer],
+	capability:    "kill nodes",
 }
 
 func setSignalTerm(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }

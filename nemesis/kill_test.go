@@ -27,16 +27,16 @@ func TestKillFailuresAreDetected(t *testing.T) {
 		{name: "none"},
 		{name: "none, orderly", signal: SignalTerm},
 		{name: "kill does nothing", defect: func(d *fake.Defects) {
-			d.KillIdle = true
+			d.KillNoop = true
 		}, want: "during: n2 is alive"},
 		{name: "an orderly end does nothing", signal: SignalTerm, defect: func(d *fake.Defects) {
-			d.KillIdle = true
+			d.KillNoop = true
 		}, want: "during: n2 is alive"},
 		{name: "kill takes all", defect: func(d *fake.Defects) {
 			d.KillAll = true
 		}, want: "during: n1 is not alive", stays: true},
 		{name: "restart does nothing", later: func(d *fake.Defects) {
-			d.RestartIdle = true
+			d.RestartNoop = true
 		}, want: "after: n2 is not alive", stays: true},
 		{name: "restart fails at first", later: func(d *fake.Defects) { d.Restart = 5 }},
 		{name: "restart fails for ever", later: func(d *fake.Defects) {
@@ -51,7 +51,7 @@ func TestKillFailuresAreDetected(t *testing.T) {
 				defer cancel()
 
 				if tt.defect != nil {
-					c.Break(tt.defect)
+					c.SetDefects(tt.defect)
 				}
 
 				f, k := killTwo, &Kill{}
@@ -61,16 +61,16 @@ func TestKillFailuresAreDetected(t *testing.T) {
 					t.Fatalf("got the error %v, want one only for the signal HUP", err)
 				}
 				if tt.later != nil {
-					c.Break(tt.later)
+					c.SetDefects(tt.later)
 				}
 
 				_ = k.Heal(ctx, c, f, &e, now) // the error is also recorded as a problem
 				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
 				}
-				if e.Proven() != (tt.want == "") || c.Healthy() == tt.stays {
+				if e.IsVerified() != (tt.want == "") || c.Healthy() == tt.stays {
 					t.Fatalf("proven %t, healthy %t: %+v; want %t, %t",
-						e.Proven(), c.Healthy(), e, tt.want == "", !tt.stays)
+						e.IsVerified(), c.Healthy(), e, tt.want == "", !tt.stays)
 				}
 			})
 		})
@@ -90,7 +90,7 @@ func TestKillIsVerifiedIfAnotherNodeExited(t *testing.T) {
 		if err == nil {
 			err = k.Heal(t.Context(), c, killTwo, &e, now)
 		}
-		if err != nil || !e.Proven() {
+		if err != nil || !e.IsVerified() {
 			t.Errorf("%v, problems %q; want a verified fault", err, joinProblems(e))
 		}
 	})
@@ -178,7 +178,7 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 					}
 				}
 
-				if !seen["f1"].Proven() || seen["f2"].Proven() == tt.lost || !c.Healthy() {
+				if !seen["f1"].IsVerified() || seen["f2"].IsVerified() == tt.lost || !c.Healthy() {
 					t.Errorf("healthy %t; want a healthy cluster, f1 verified, and f2 verified: %t\nf1 %+v\nf2 %+v",
 						c.Healthy(), !tt.lost, seen["f1"], seen["f2"])
 				}
@@ -342,7 +342,7 @@ func TestKillRestartsNodesConcurrentlyUnlessTheyNeedAnOrder(t *testing.T) {
 				err = k.Heal(t.Context(), c, killTwo, &e, now)
 			}
 
-			if took := (e.Healed - e.Injected).Truncate(time.Second); err != nil || !e.Proven() || took != want {
+			if took := (e.Healed - e.Injected).Truncate(time.Second); err != nil || !e.IsVerified() || took != want {
 				t.Errorf("in any order: %t: got %v, problems %q, after %v; want a verified fault after %v",
 					anyOrder, err, joinProblems(e), took, want)
 			}

@@ -26,11 +26,11 @@ type Kind struct {
 
 	// How the fault is injected in containers and in simulation, and how it is verified, in a few
 	// words.
-	Containers, Simulated, Proof string
+	Containers, Simulated, Verification string
 
-	// Able reports whether a cluster has the capability that the kind requires. The cluster may
-	// still refuse the kind, see [harness.Refuser].
-	Able func(harness.Cluster) bool
+	// IsSupportedBy reports whether a cluster has the capability that the kind requires. The
+	// cluster may still refuse the kind, see [harness.Refuser].
+	IsSupportedBy func(harness.Cluster) bool
 
 	capability     string // the capability, in words that follow "cannot"
 	whyUnsupported string // why a cluster may lack the capability
@@ -103,7 +103,7 @@ func (k Kind) planFaults(
 
 func (k Kind) selectMakers(names []string) (chosen []schedule.Maker) {
 	for _, m := range k.Faults {
-		if len(names) == 0 && !m.Asked || slices.Contains(names, m.Name) {
+		if len(names) == 0 && !m.OptIn || slices.Contains(names, m.Name) {
 			m.Kind = k.Name
 			chosen = append(chosen, m)
 		}
@@ -134,7 +134,7 @@ func (k Kind) checkSupported(c harness.Cluster, names []string) error {
 	reportProblem := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf("nemesis %s: %w", k.Name, fmt.Errorf(format, args...)))
 	}
-	if !k.Able(c) {
+	if !k.IsSupportedBy(c) {
 		reportProblem("cannot %s for this store (cluster: %s): %s", k.capability, c.World(), k.unsupportedAdvice(c))
 	}
 	if r, ok := c.(harness.Refuser); ok {
@@ -188,7 +188,7 @@ func (k Kind) supportOn(
 ) (f faultSupport, err error) {
 	var errs []error
 	for _, m := range k.Faults {
-		if m.Nodes > len(c.Nodes()) || m.Asked && !slices.Contains(names, m.Name) {
+		if m.Nodes > len(c.Nodes()) || m.OptIn && !slices.Contains(names, m.Name) {
 			continue
 		}
 		lacks := slices.DeleteFunc(effectsOf(m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())),

@@ -71,7 +71,7 @@ func canAffect(layout harness.Layout, n harness.NodeID, f harness.Fault) bool {
 	switch {
 	case f.OfClients() || f.Does(harness.RunsTask):
 		return !layout.IsBackend(n)
-	case f.Does(harness.DisturbsDisk|harness.DropsUnsynced) || f.Point != nil && f.Point.Call != "":
+	case f.Does(harness.ImpairsDisk|harness.DropsUnsynced) || f.Point != nil && f.Point.Call != "":
 		return !layout.HoldsNoData(n)
 	}
 	return true

@@ -72,7 +72,7 @@ func TestFaultsCountWithinTheRolesThatSupportThem(t *testing.T) {
 func TestPartitionsOfARoleSplitTheWholeCluster(t *testing.T) {
 	for _, name := range []string{"isolate", "minority", halvesName} {
 		for _, f := range drawWithRoles(partitionFaults, name) {
-			if want := grudge.Off(gatewayLayout.NodesOr(nil), f.Nodes); !slices.Equal(f.Links, want) {
+			if want := grudge.LinksAcross(gatewayLayout.NodesOr(nil), f.Nodes); !slices.Equal(f.Links, want) {
 				t.Fatalf("%s of %v: got %v, want %v", name, f.Nodes, f.Links, want)
 			}
 		}

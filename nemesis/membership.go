@@ -99,10 +99,10 @@ var membershipFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
 	},
-	Containers: "pods are added, wiped and removed",
-	Simulated:  "the same with simulated machines",
-	Proof:      "the member list of a majority of the nodes",
-	Able: hasCapability[interface {
+	Containers:   "pods are added, wiped and removed",
+	Simulated:    "the same with simulated machines",
+	Verification: "the member list of a majority of the nodes",
+	IsSupportedBy: hasCapability[interface {
 		harness.Resizer
 		harness.Killer
 	}],
@@ -115,8 +115,8 @@ func (m *Membership) Name() string { return membershipFaults.flagValue(m.Names) 
 
 func (m *Membership) kinds() []string { return []string{MembershipKind} }
 
-// Meet records the target whose membership changes.
-func (m *Membership) Meet(t harness.Target) {
+// SetTarget records the target whose membership changes.
+func (m *Membership) SetTarget(t harness.Target) {
 	m.store, _ = t.(harness.MemberChanger)
 	m.commands, _ = t.(membershipCommandStore)
 }
@@ -139,7 +139,7 @@ func (m *Membership) Check(c harness.Cluster) error {
 		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members have no zones", MembershipKind))
 	}
 
-	if _, able := m.store.(harness.Rivals); !able &&
+	if _, able := m.store.(harness.ConflictingChanger); !able &&
 		(slices.Contains(m.Names, abortName) || slices.Contains(m.Names, rivalsName)) {
 		err = errors.Join(err,
 			fmt.Errorf("nemesis %s: the target does not support %s or %s", MembershipKind, abortName, rivalsName))
@@ -402,7 +402,7 @@ func (m *Membership) Heal(
 
 	if m.commands != nil {
 		err := commandDrivenChange{ch, m.commands}.heal(ctx)
-		m.failed = !e.Proven()
+		m.failed = !e.IsVerified()
 		return err
 	}
 

@@ -42,7 +42,7 @@ func kindForMembershipCommands(store membershipCommandStore, c harness.Cluster) 
 func (m *Membership) checkCommands(c harness.Cluster) error {
 	k, err := kindForMembershipCommands(m.commands, c)
 	m.supported = k
-	if !k.Able(c) {
+	if !k.IsSupportedBy(c) {
 		k.Faults = membershipFaults.Faults
 		return k.checkSupported(c, nil)
 	}

@@ -46,7 +46,7 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 		{name: "a rebuild", fault: rebuildOne, store: &fake.Store{Moves: time.Second}},
 		{
 			name: "a rebuild of which nobody takes note", fault: rebuildOne,
-			store: &fake.Store{Idle: true},
+			store: &fake.Store{IgnoresChanges: true},
 			want:  "during: only [] know that the members are [n1 n2 n3 n4 n5]",
 		},
 		{
@@ -65,26 +65,26 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 			want: "the members were not changed", stays: true,
 		},
 		{
-			name: "nothing done", fault: leaveOne, store: &fake.Store{Idle: true},
+			name: "nothing done", fault: leaveOne, store: &fake.Store{IgnoresChanges: true},
 			want: "during: only [] know that the members are [n1 n2 n4 n5]", stays: true,
 		},
-		{name: "most never hear", fault: leaveOne, store: &fake.Store{Deaf: []harness.NodeID{
+		{name: "most never hear", fault: leaveOne, store: &fake.Store{StaleNodes: []harness.NodeID{
 			"n1",
 			"n2", "n4",
 		}}, want: "during: only [n3 n5] know", stays: true},
 		{
 			name: "one never hears", fault: joinOne,
-			store: &fake.Store{Deaf: []harness.NodeID{"n2"}},
+			store: &fake.Store{StaleNodes: []harness.NodeID{"n2"}},
 			want:  "n2 knows the members [n1 n2 n3 n4 n5], not", stays: true,
 		},
 		{
-			name: "data that never moves", fault: joinOne, store: &fake.Store{Endless: true},
+			name: "data that never moves", fault: joinOne, store: &fake.Store{TransfersHang: true},
 			want: "before: n1 has data to move", stays: true,
 		},
 		{
 			name: "a machine that does not start again", fault: replaceOne, store: &fake.Store{},
 			defect: func(d *fake.Defects) {
-				d.RestartIdle = true
+				d.RestartNoop = true
 			}, want: "added machines remain: [n6]", stays: true,
 		},
 	} {
@@ -96,7 +96,7 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 					t.Fatal(err)
 				}
 				if tt.defect != nil {
-					c.Break(tt.defect)
+					c.SetDefects(tt.defect)
 				}
 
 				limited := func(act func(ctx context.Context) error) error {
@@ -114,8 +114,8 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				err := limited(func(ctx context.Context) error { return m.Heal(ctx, c, tt.fault, &e, now) })
 				if got := joinProblems(e); (tt.want == "") != (got == "") ||
-					!strings.Contains(got, tt.want) || e.Proven() != (tt.want == "") {
-					t.Fatalf("problems %q, want %q; proven %t, heal: %v", got, tt.want, e.Proven(), err)
+					!strings.Contains(got, tt.want) || e.IsVerified() != (tt.want == "") {
+					t.Fatalf("problems %q, want %q; proven %t, heal: %v", got, tt.want, e.IsVerified(), err)
 				}
 				if healthy := c.Healthy() && err == nil; healthy == tt.stays {
 					t.Errorf("healthy %t, heal: %v; want healthy %t", c.Healthy(), err, !tt.stays)
@@ -129,19 +129,19 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 func TestMembershipChangeIsRepeatedAfterDiskLoss(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
-		s := &fake.Store{Idle: true}
+		s := &fake.Store{IgnoresChanges: true}
 		m := membershipFor(s)
 		e, err := m.Inject(t.Context(), c, leaveOne, now)
 		if err != nil {
 			t.Fatal(err)
 		}
 
-		s.Idle = false
+		s.IgnoresChanges = false
 		m.registry().replacedDisks++
 
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
-		if err := m.Heal(ctx, c, leaveOne, &e, now); err != nil || !e.Proven() {
+		if err := m.Heal(ctx, c, leaveOne, &e, now); err != nil || !e.IsVerified() {
 			t.Errorf("heal: %v, problems %q; want a verified change", err, joinProblems(e))
 		}
 	})
@@ -165,7 +165,7 @@ func TestReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 		if alive, _ := c.Alive(t.Context(), "n3"); alive {
 			t.Error("the node that was replaced lives")
 		}
-		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || !e.Proven() || !c.Healthy() {
+		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || !e.IsVerified() || !c.Healthy() {
 			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), e)
 		}
 
@@ -185,7 +185,7 @@ func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Pause{})
-		n.(harness.TargetAware).Meet(&fake.Store{Moves: time.Second})
+		n.(harness.TargetAware).SetTarget(&fake.Store{Moves: time.Second})
 		second := leaveOne
 		second.ID, second.Nodes = "f2", []harness.NodeID{"n5"}
 		pause := harness.Fault{ID: "f3", Kind: PauseKind, Nodes: []harness.NodeID{"n2", "n3"}}
@@ -195,7 +195,7 @@ func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 				time.Sleep(time.Duration(i) * time.Second)
 				e, err := n.Inject(t.Context(), c, f, now)
 				time.Sleep(5 * time.Second)
-				if err := errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+				if err := errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.IsVerified() {
 					t.Errorf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 				}
 			})
@@ -240,7 +240,7 @@ func TestAddedMachinesHaveUniqueNames(t *testing.T) {
 
 func membershipFor(t harness.Target) *Membership {
 	m := &Membership{}
-	m.Meet(t)
+	m.SetTarget(t)
 	return m
 }
 
@@ -268,7 +268,7 @@ func TestTourGrowsShrinksAndReplaces(t *testing.T) {
 				time.Sleep(time.Until(begin.Add(f.Start)))
 				e, err := m.Inject(t.Context(), c, f, now)
 				time.Sleep(time.Until(begin.Add(f.Stop)))
-				if err := errors.Join(err, m.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+				if err := errors.Join(err, m.Heal(t.Context(), c, f, &e, now)); err != nil || !e.IsVerified() {
 					t.Errorf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 				}
 			})
@@ -335,19 +335,19 @@ func TestRewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
 		if err != nil || len(c.Rewound()) > 0 {
 			t.Fatalf("%v, rewound %v; want no node rewound yet", err, c.Rewound())
 		}
-		if err := m.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() || !c.Healthy() {
+		if err := m.Heal(t.Context(), c, f, &e, now); err != nil || !e.IsVerified() || !c.Healthy() {
 			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), e)
 		}
 		if got := c.Rewound(); !slices.Equal(got, []harness.NodeID{"n3"}) || len(c.Spares()) > 0 {
 			t.Errorf("rewound %v, spares %v; want n3, none", got, c.Spares())
 		}
 
-		c.Break(func(d *fake.Defects) { d.RestartIdle = true })
+		c.SetDefects(func(d *fake.Defects) { d.RestartNoop = true })
 		e, _ = m.Inject(t.Context(), c, f, now)
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
 
-		if err := m.Heal(ctx, c, f, &e, now); err == nil && e.Proven() {
+		if err := m.Heal(ctx, c, f, &e, now); err == nil && e.IsVerified() {
 			t.Errorf("a node that did not start again is a proof: %+v", e)
 		}
 	})

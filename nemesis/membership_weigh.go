@@ -9,12 +9,14 @@ import (
 // increaseCapacity increases the capacity of the fault's member. For rivals, two operators do so at
 // once; for abort, the operator then cancels the change.
 func (ch membershipChange) increaseCapacity(ctx context.Context) error {
-	r, able := ch.store.(harness.Rivals)
+	r, able := ch.store.(harness.ConflictingChanger)
 	if ch.fault.Name != weighName && !able {
 		return errNoMembership
 	}
 	if ch.fault.Name == rivalsName {
-		return ch.requestOnce(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
+		return ch.requestOnce(ctx, func() error {
+			return r.CommitConflictingCapacities(ctx, ch.cluster, ch.fault.Nodes[0])
+		})
 	}
 	if err := ch.setZoneAndCapacity(ctx, "apart", 2); err != nil || ch.fault.Name != abortName {
 		return err

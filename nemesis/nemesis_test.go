@@ -43,7 +43,7 @@ func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 		c, now := startFakeCluster(t)
 		p := &Partition{}
 		e, err := p.Inject(t.Context(), c, cutThree, now)
-		if err != nil || len(e.Problems) > 0 || e.Injected == 0 || e.Proven() {
+		if err != nil || len(e.Problems) > 0 || e.Injected == 0 || e.IsVerified() {
 			t.Fatalf("inject: %v, %+v; want an injected fault that is not verified yet", err, e)
 		}
 
@@ -57,7 +57,7 @@ func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 		if err := p.Heal(t.Context(), c, cutThree, &e, now); err != nil {
 			t.Fatal(err)
 		}
-		if !e.Proven() || e.Dropped != 7 || e.Healed <= e.Injected || !c.Healthy() {
+		if !e.IsVerified() || e.Dropped != 7 || e.Healed <= e.Injected || !c.Healthy() {
 			t.Fatalf("healed %t: %+v, want a healed and verified fault with 7 dropped packets", c.Healthy(), e)
 		}
 
@@ -92,7 +92,7 @@ func TestPartitionFailuresAreDetected(t *testing.T) {
 		stays   bool                // the heal cannot undo it
 	}{
 		{name: "cut does nothing", defect: func(d *fake.Defects) {
-			d.CutIdle = true
+			d.CutNoop = true
 		}, want: "during: 3 of 3 links were not blocked", injects: true},
 		{name: "cut leaks", defect: func(d *fake.Defects) {
 			d.CutLeaks = true
@@ -112,7 +112,7 @@ func TestPartitionFailuresAreDetected(t *testing.T) {
 			d.Probe = errors.New("exec refused")
 		}, want: "before: links could not be probed: exec refused"},
 		{name: "mend does nothing", later: func(d *fake.Defects) {
-			d.MendIdle = true
+			d.MendNoop = true
 		}, want: "after: 3 of 20 links were not open", injects: true, stays: true},
 		{name: "mend fails for ever", later: func(d *fake.Defects) {
 			d.Mend = 1e9
@@ -126,12 +126,12 @@ func TestPartitionFailuresAreDetected(t *testing.T) {
 				defer cancel()
 
 				if tt.defect != nil {
-					c.Break(tt.defect)
+					c.SetDefects(tt.defect)
 				}
 
 				p := &Partition{}
 				if tt.store != nil {
-					p.Meet(tt.store)
+					p.SetTarget(tt.store)
 				}
 
 				e, err := p.Inject(ctx, c, cutThree, now)
@@ -142,15 +142,15 @@ func TestPartitionFailuresAreDetected(t *testing.T) {
 					c.Send("n1", "n3")
 				}
 				if tt.later != nil {
-					c.Break(tt.later)
+					c.SetDefects(tt.later)
 				}
 
 				err = p.Heal(ctx, c, cutThree, &e, now)
 				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q (heal: %v)", got, tt.want, err)
 				}
-				if e.Proven() != (tt.want == "") {
-					t.Fatalf("proven %t: %+v, want the problem %q", e.Proven(), e, tt.want)
+				if e.IsVerified() != (tt.want == "") {
+					t.Fatalf("proven %t: %+v, want the problem %q", e.IsVerified(), e, tt.want)
 				}
 				if c.Healthy() == tt.stays {
 					t.Fatalf("healthy %t after the heal", c.Healthy())
@@ -193,7 +193,7 @@ func TestOverlappingPartitionsDoNotConfuseEachOther(t *testing.T) {
 		heal := func(f harness.Fault, e *harness.Evidence) {
 			c.Send("n1", "n2")
 			c.Send("n4", "n5")
-			if err := p.Heal(t.Context(), c, f, e, now); err != nil || !e.Proven() {
+			if err := p.Heal(t.Context(), c, f, e, now); err != nil || !e.IsVerified() {
 				t.Fatalf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 			}
 		}
@@ -243,7 +243,7 @@ func TestConcurrentPartitionsAreVerified(t *testing.T) {
 			e.Problems = slices.DeleteFunc(e.Problems, func(s string) bool {
 				return strings.Contains(s, "no packet met")
 			})
-			if !e.Proven() {
+			if !e.IsVerified() {
 				t.Errorf("%+v, want a verified fault", e)
 			}
 		}
@@ -264,20 +264,20 @@ func TestPauseFailuresAreDetected(t *testing.T) {
 	}{
 		{name: "none"},
 		{name: "pause does nothing", defect: func(d *fake.Defects) {
-			d.PauseIdle = true
+			d.PauseNoop = true
 		}, want: "during: n2 is not paused"},
 		{name: "pause takes all", defect: func(d *fake.Defects) {
 			d.PauseAll = true
 		}, want: "during: n1 is paused"},
 		{name: "resume does nothing", later: func(d *fake.Defects) {
-			d.ResumeIdle = true
+			d.ResumeNoop = true
 		}, want: "after: n2 is paused"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, now := startFakeCluster(t)
 				if tt.defect != nil {
-					c.Break(tt.defect)
+					c.SetDefects(tt.defect)
 				}
 
 				p := &Pause{}
@@ -286,7 +286,7 @@ func TestPauseFailuresAreDetected(t *testing.T) {
 					t.Fatal(err)
 				}
 				if tt.later != nil {
-					c.Break(tt.later)
+					c.SetDefects(tt.later)
 				}
 
 				if err := p.Heal(t.Context(), c, pauseTwo, &e, now); err != nil {
@@ -295,8 +295,8 @@ func TestPauseFailuresAreDetected(t *testing.T) {
 				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
 				}
-				if e.Proven() != (tt.want == "") {
-					t.Fatalf("proven %t: %+v, want the problem %q", e.Proven(), e, tt.want)
+				if e.IsVerified() != (tt.want == "") {
+					t.Fatalf("proven %t: %+v, want the problem %q", e.IsVerified(), e, tt.want)
 				}
 			})
 		})
@@ -331,10 +331,10 @@ func TestOverlappingPausesHoldUntilTheLast(t *testing.T) {
 		if err = errors.Join(err, err2, p.Heal(t.Context(), c, pauseTwo, &a, now)); err != nil {
 			t.Fatal(err)
 		}
-		if paused, _ := c.Paused(t.Context(), "n4"); !paused || !a.Proven() {
+		if paused, _ := c.Paused(t.Context(), "n4"); !paused || !a.IsVerified() {
 			t.Fatalf("n4 paused %t by f2; f1 %+v", paused, a)
 		}
-		if err := p.Heal(t.Context(), c, second, &b, now); err != nil || !b.Proven() || !c.Healthy() {
+		if err := p.Heal(t.Context(), c, second, &b, now); err != nil || !b.IsVerified() || !c.Healthy() {
 			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), b)
 		}
 	})
@@ -354,8 +354,8 @@ func TestHealAfterAFailedInject(t *testing.T) {
 			if err == nil || len(e.Problems) == 0 {
 				t.Errorf("%s on a dead cluster: %v, %+v", tt.n.Name(), err, e)
 			}
-			if err := tt.n.Heal(t.Context(), c, tt.f, &e, now); err != nil || e.Proven() {
-				t.Errorf("%s: heal %v, proven %t; want no error, false", tt.n.Name(), err, e.Proven())
+			if err := tt.n.Heal(t.Context(), c, tt.f, &e, now); err != nil || e.IsVerified() {
+				t.Errorf("%s: heal %v, proven %t; want no error, false", tt.n.Name(), err, e.IsVerified())
 			}
 		}
 	})
@@ -439,7 +439,7 @@ func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 			for _, l := range f.Links {
 				c.Send(l.From, l.To)
 			}
-			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
+			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.IsVerified() {
 				t.Fatalf("%s %s: %v, %+v; want a verified fault", f.Kind, f.Name, err, e)
 			}
 		}

@@ -50,10 +50,10 @@ var operatorFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Operator{Names: names, Timing: t}
 	},
-	Containers: "the store's own commands for operators; the hooks of a target file",
-	Simulated:  "the same",
-	Proof:      "what the node says it has done; a hook's output or effect",
-	Able:       func(harness.Cluster) bool { return true },
+	Containers:    "the store's own commands for operators; the hooks of a target file",
+	Simulated:     "the same",
+	Verification:  "what the node says it has done; a hook's output or effect",
+	IsSupportedBy: func(harness.Cluster) bool { return true },
 }
 
 // Name returns "operator", followed by the selected fault names, if any.
@@ -61,8 +61,8 @@ func (o *Operator) Name() string { return operatorFaults.flagValue(o.Names) }
 
 func (o *Operator) kinds() []string { return []string{OperatorKind} }
 
-// Meet records the target whose nodes run the tasks.
-func (o *Operator) Meet(t harness.Target) {
+// SetTarget records the target whose nodes run the tasks.
+func (o *Operator) SetTarget(t harness.Target) {
 	o.store, _ = t.(harness.Operator)
 	o.hooks, _ = t.(commandDrivenStore)
 	o.failedHooks = make(map[string]bool)
@@ -93,7 +93,7 @@ func (o *Operator) Check(c harness.Cluster) error {
 	}
 
 	r, able := c.(harness.Rotator)
-	o.lacksCredentials = !able || len(r.Strangers()) == 0
+	o.lacksCredentials = !able || len(r.UnauthorizedClients()) == 0
 	for _, name := range o.Names {
 		if err == nil && !slices.Contains(o.supportedTasks(), name) {
 			err = fmt.Errorf("nemesis %s: nodes cannot do %q with the store's settings", OperatorKind, name)

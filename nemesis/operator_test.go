@@ -59,12 +59,12 @@ func TestTaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
 				c, now := startFakeCluster(t)
 				s := &fakeOperatorStore{refuses: tt.refuses}
 				o := &Operator{}
-				o.Meet(s)
+				o.SetTarget(s)
 				e, err := o.Inject(t.Context(), c, f, now)
 				time.Sleep(time.Second)
 				err = errors.Join(err, o.Heal(t.Context(), c, f, &e, now))
-				if e.Proven() != tt.proven || (err == nil) != tt.proven {
-					t.Errorf("proven %t, %v: %s; want proven %t", e.Proven(), err, joinProblems(e), tt.proven)
+				if e.IsVerified() != tt.proven || (err == nil) != tt.proven {
+					t.Errorf("proven %t, %v: %s; want proven %t", e.IsVerified(), err, joinProblems(e), tt.proven)
 				}
 				want := []string{"begin drain at n2", "end drain at n2"}
 				if tt.proven && !slices.Equal(s.did, want) {
@@ -91,7 +91,7 @@ func TestOnlySupportedTasksArePlanned(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o := &Operator{Names: tt.asked}
-			o.Meet(tt.store)
+			o.SetTarget(tt.store)
 			if err := o.Check(c); (err == nil) != tt.ok {
 				t.Fatalf("Check() = %v, want success: %t", err, tt.ok)
 			}

@@ -68,11 +68,11 @@ var packetFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Packet{Names: names, Timing: t}
 	},
-	Containers: "iptables, and a packet queue",
-	Simulated:  "delayed and lost messages",
-	Proof:      "packets changed or delayed; sockets closed",
-	Able:       hasCapability[harness.Shaper],
-	capability: "shape links",
+	Containers:    "iptables, and a packet queue",
+	Simulated:     "delayed and lost messages",
+	Verification:  "packets changed or delayed; sockets closed",
+	IsSupportedBy: hasCapability[harness.Shaper],
+	capability:    "shape links",
 }
 
 // packetFaultMaker returns a named fault that degrades links.
@@ -94,8 +94,8 @@ func (p *Packet) Name() string { return packetFaults.flagValue(p.Names) }
 
 func (p *Packet) kinds() []string { return []string{PacketKind} }
 
-// Meet asks the store whether all of its nodes talk to each other.
-func (p *Packet) Meet(t harness.Target) {
+// SetTarget asks the store whether all of its nodes talk to each other.
+func (p *Packet) SetTarget(t harness.Target) {
 	p.allowIdleLinks = optional.TraitsOf(t).HasIdleLinks
 }
 

@@ -64,10 +64,10 @@ var partitionFaults = Kind{
 	},
 	Containers: "iptables in the node's own namespace",
 	Simulated:  "lost messages",
-	Proof: "a probe of every link before, during and after; " +
+	Verification: "a probe of every link before, during and after; " +
 		"discarded packets are counted",
-	Able:       hasCapability[harness.Partitioner],
-	capability: "cut links",
+	IsSupportedBy: hasCapability[harness.Partitioner],
+	capability:    "cut links",
 }
 
 // clientPartitionShape returns a shape that partitions the target's number of nodes from the
@@ -112,9 +112,10 @@ func partitionMaker(name string, nodes int, draw func(*rand.Rand, []harness.Node
 // Name returns "partition", followed by the selected fault names, if any.
 func (p *Partition) Name() string { return partitionFaults.flagValue(p.Names) }
 
-// Meet asks the target whether a partition must drop packets to be verified, and for its zones.
-func (p *Partition) Meet(t harness.Target) {
-	p.zonePlanner.Meet(t)
+// SetTarget asks the target whether a partition must drop packets to be verified, and for its
+// zones.
+func (p *Partition) SetTarget(t harness.Target) {
+	p.zonePlanner.SetTarget(t)
 	p.allowZeroDrops = optional.TraitsOf(t).HasIdleLinks
 }
 
@@ -168,7 +169,7 @@ const flapInterval = 1500 * time.Millisecond
 // others.
 func withIsolatingLinks(c harness.Cluster, f harness.Fault) harness.Fault {
 	if len(f.Links) == 0 && len(f.Nodes) > 0 {
-		f.Links = grudge.Off(c.Nodes(), f.Nodes)
+		f.Links = grudge.LinksAcross(c.Nodes(), f.Nodes)
 	}
 	return f
 }

@@ -116,7 +116,7 @@ func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c, now := startFakeCluster(t)
-			c.Break(func(d *fake.Defects) { d.CutLeaks = leak })
+			c.SetDefects(func(d *fake.Defects) { d.CutLeaks = leak })
 			f := harness.Fault{
 				ID: "f1", Kind: PartitionKind, Name: "client-one",
 				Nodes: []harness.NodeID{"n2"}, Links: []harness.Link{
@@ -138,7 +138,7 @@ func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 			if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !c.Healthy() {
 				t.Fatalf("Heal() = %v, want nil and a healthy cluster", err)
 			}
-			if got := joinProblems(e); e.Proven() == leak || !strings.HasPrefix(got, want) {
+			if got := joinProblems(e); e.IsVerified() == leak || !strings.HasPrefix(got, want) {
 				t.Errorf("leaks %v: problems %q, want %q", leak, got, want)
 			}
 		})
@@ -151,7 +151,7 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 	for _, dead := range []int{1, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			c, now := startFakeCluster(t)
-			c.Break(func(d *fake.Defects) { d.Homeless = true })
+			c.SetDefects(func(d *fake.Defects) { d.ProbeOmitsDead = true })
 			all := func(do func(context.Context, harness.NodeID) error) {
 				for _, n := range c.Nodes()[5-dead:] {
 					if err := do(t.Context(), n); err != nil {
@@ -171,7 +171,7 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 			all(c.Restart)
 			c.Send("n1", "n5")
 			all(c.Kill)
-			if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
+			if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.IsVerified() {
 				t.Errorf("%d dead: heal: %v, %+v; want it verified", dead, err, e)
 			}
 		})
@@ -188,7 +188,7 @@ func TestSideWithoutLinksIsCutOff(t *testing.T) {
 		if err != nil || c.Send("n2", "n1") || c.Send("n5", "n2") || !c.Send("n1", "n3") {
 			t.Fatalf("%v: n2 is not cut off, or others are", err)
 		}
-		if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() || !c.Healthy() {
+		if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.IsVerified() || !c.Healthy() {
 			t.Fatalf("%v, %+v; want a verified fault and a healthy cluster", err, e)
 		}
 	})

@@ -42,11 +42,11 @@ var pauseFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Pause{Names: names, Timing: t}
 	},
-	Containers: "the Docker Engine",
-	Simulated:  "frozen messages",
-	Proof:      "the state of each process",
-	Able:       hasCapability[harness.Pauser],
-	capability: "pause nodes",
+	Containers:    "the Docker Engine",
+	Simulated:     "frozen messages",
+	Verification:  "the state of each process",
+	IsSupportedBy: hasCapability[harness.Pauser],
+	capability:    "pause nodes",
 }
 
 // stutterName pauses and resumes one node repeatedly, so that it answers requests late. A schedule

@@ -43,7 +43,7 @@ type threadHoldInjector struct {
 
 // A holdResult is what a fault has seen of one node.
 type holdResult struct {
-	harness.Sighting
+	harness.PointStatus
 	hooks map[string]error // the results of those that were begun on the node
 	err   error
 }
@@ -167,7 +167,7 @@ func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeI
 		s.err, limit = t.restart.Kill(ctx, n), firstFileCallTimeout
 	}
 	if s.err == nil {
-		s.err = t.holder.Aim(calls, n, p)
+		s.err = t.holder.ArmPoint(calls, n, p)
 	}
 	if s.err != nil {
 		return s
@@ -202,7 +202,7 @@ func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeI
 	arrivals, idleSince := 0, t.now()
 	for deadline := t.now() + limit; ; {
 		more := ctxtime.Sleep(ctx, pointPollInterval) && t.now() < min(deadline, idleSince+idleNodeTimeout)
-		if s.Sighting, s.err = t.holder.Aimed(calls, n); s.err != nil || s.Reached != nil || !more {
+		if s.PointStatus, s.err = t.holder.PointStatus(calls, n); s.err != nil || s.Reached != nil || !more {
 			return s
 		}
 		if len(s.Passed) > 0 {

@@ -43,9 +43,9 @@ var powerFaults = Kind{
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Power{Names: names, Timing: t}
 	},
-	Containers: "ext4 on a loop device is shut down",
-	Proof:      "an unsynced canary is gone, a synced one is intact",
-	Able: func(c harness.Cluster) bool {
+	Containers:   "ext4 on a loop device is shut down",
+	Verification: "an unsynced canary is gone, a synced one is intact",
+	IsSupportedBy: func(c harness.Cluster) bool {
 		return hasCapability[harness.PowerCutter](c) && hasCapability[harness.Killer](c)
 	},
 	capability: "cut the power of nodes",
@@ -101,7 +101,7 @@ func (p *Power) Inject(
 	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	e, reg := evidenceRecorder{&harness.Evidence{}, now}, p.registry()
-	if !powerFaults.Able(c) || len(f.Nodes) == 0 {
+	if !powerFaults.IsSupportedBy(c) || len(f.Nodes) == 0 {
 		e.addProblem("the cluster cannot cut the power, or the fault names no node")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}

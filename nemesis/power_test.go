@@ -52,7 +52,7 @@ func TestPowerLossFailuresAreDetected(t *testing.T) {
 			if err := p.Heal(t.Context(), cluster, f, &e, now); err != nil {
 				t.Fatal(err)
 			}
-			if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
+			if e.IsVerified() != (want == "") || !strings.Contains(joinProblems(e), want) {
 				t.Errorf("got %q, want %q", joinProblems(e), want)
 			}
 			if alive, _ := c.Alive(t.Context(), "n1"); !alive {
@@ -118,7 +118,7 @@ func TestAllSaysWhyItLeavesPowerLossOut(t *testing.T) {
 		"no data directory": optInPowerCluster{powerCutCluster{Cluster: c}},
 		"use a target file": c,
 	} {
-		all := Possible(killFaults.New(nil, schedule.Timing{}), powerFaults.New(nil, schedule.Timing{}))
+		all := ComposeSupported(killFaults.New(nil, schedule.Timing{}), powerFaults.New(nil, schedule.Timing{}))
 		err := all.Check(cluster)
 		if left := skippedBy(all); err != nil || all.Name() != KillKind || len(left) != 1 ||
 			!strings.Contains(left[0].Why, want) {

@@ -28,7 +28,7 @@ func planRotating(r *rand.Rand, f harness.Fault, nodes []harness.NodeID, end tim
 		one.Stop = min(one.Start+step+step/50, end)
 		one.Nodes = order[i : i+1 : i+1]
 		if f.Kind == PartitionKind {
-			one.Links = grudge.Off(nodes, one.Nodes)
+			one.Links = grudge.LinksAcross(nodes, one.Nodes)
 		}
 		plan = append(plan, one)
 	}

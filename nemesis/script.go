@@ -60,8 +60,8 @@ func (s *Script) kinds() []string { return []string{ScriptKind} }
 // kindFor returns a Kind whose faults are the ways to select nodes for a program.
 func (s *Script) kindFor(path string, nodes []harness.NodeID) Kind {
 	return Kind{
-		Name: path,
-		Able: func(harness.Cluster) bool { return true },
+		Name:          path,
+		IsSupportedBy: func(harness.Cluster) bool { return true },
 		Faults: append(roleFaultMakers(), targetOne.faultMaker("one", nil),
 			asOptIn("", targetMinority.faultMaker("minority", nil)),
 			asOptIn("", targetMajority.faultMaker("majority", nil)), asOptIn("", targetAll.faultMaker("all", nil))),

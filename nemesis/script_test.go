@@ -53,8 +53,8 @@ func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 			if err = errors.Join(err, s.Heal(t.Context(), c, f, &e, now)); err != nil {
 				e.Problems = append(e.Problems, err.Error())
 			}
-			if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
-				t.Errorf("verified %t: %s, want the problem %q", e.Proven(), joinProblems(e), want)
+			if e.IsVerified() != (want == "") || !strings.Contains(joinProblems(e), want) {
+				t.Errorf("verified %t: %s, want the problem %q", e.IsVerified(), joinProblems(e), want)
 			}
 			if _, err := os.Stat(filepath.Join(s.Dir, "stopped")); err != nil && text != cannotStart {
 				t.Errorf("stop was not called: %v", err)
@@ -83,7 +83,7 @@ case $1 in start) touch on;; stop) rm -f on;; verify) test -e on;; esac`, 0o755)
 	})
 	defer restart.Stop()
 
-	if err = errors.Join(err, s.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+	if err = errors.Join(err, s.Heal(t.Context(), c, f, &e, now)); err != nil || !e.IsVerified() {
 		t.Errorf("%v: %s, want a verified fault", err, joinProblems(e))
 	}
 }

@@ -35,8 +35,8 @@ var stallFaults = Kind{
 		return &Stall{Names: names, Timing: t}
 	},
 	Containers:     "ptrace holds a thread",
-	Proof:          "the point at which a thread was held, until the end",
-	Able:           hasCapability[harness.ThreadHolder],
+	Verification:   "the point at which a thread was held, until the end",
+	IsSupportedBy:  hasCapability[harness.ThreadHolder],
 	capability:     "hold threads",
 	whyUnsupported: "that needs nodes in Docker",
 }
@@ -134,7 +134,7 @@ func (s *Stall) Heal(
 
 	holder, held := c.(harness.ThreadHolder), false
 	for _, n := range f.Nodes {
-		seen, err := holder.Aimed(ctx, n)
+		seen, err := holder.PointStatus(ctx, n)
 		held = held || seen.Held && err == nil
 		if err := holder.Release(ctx, n); err != nil {
 			pr.addProblem("the thread of %s was not resumed: %v", n, err)

@@ -57,7 +57,7 @@ func withDescription(words string, m schedule.Maker) schedule.Maker {
 // asOptIn marks a fault as opt-in: it is injected only if it is named. words describes it, and may
 // be empty if the name is self-explanatory.
 func asOptIn(words string, m schedule.Maker) schedule.Maker {
-	m.Asked, m.Doc = true, words
+	m.OptIn, m.Doc = true, words
 	return m
 }
 

@@ -14,8 +14,8 @@ import (
 // Turns plans kinds of fault one after another, each in its share of the load. A run can then have
 // many kinds, and the store still recovers between them.
 type Turns struct {
-	Pace  harness.TimeLimits
-	Given schedule.Timing // times that override those of each kind
+	TimeLimits     harness.TimeLimits
+	TimingOverride schedule.Timing // times that override those of each kind
 	// Windows adds faults that are aimed at moving data, see [harness.Trigger].
 	Windows bool
 	Events  []string // names of the target file's events, which such faults can wait for
@@ -34,22 +34,22 @@ const tombstoneLifetimeMax = 20 * time.Second
 
 // Timing returns the times that the nemesis of a kind should have.
 func (t Turns) Timing(kind string) schedule.Timing {
-	least, spread, gap := t.Pace.Notice+2*time.Second, time.Second, time.Second
+	least, spread, gap := t.TimeLimits.Notice+2*time.Second, time.Second, time.Second
 	switch f := (harness.Fault{Kind: kind}); {
 	case f.Does(harness.RunsTask | harness.HoldsThread):
 		least, spread = time.Second, time.Second
 	case f.Does(harness.DropsUnsynced | harness.TracesCalls): // what counts is the instant, not the absence
 		least, spread, gap = 100*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond
-	case f.Does(harness.SkewsClocks | harness.DisturbsDisk): // no failure detector needs to notice them
+	case f.Does(harness.SkewsClocks | harness.ImpairsDisk): // no failure detector needs to notice them
 		least, spread = 1500*time.Millisecond, 1500*time.Millisecond
 	case f.Does(harness.ChangesMembers): // keys are deleted and collected before they move back
 		least += 3 * time.Second
-		if t.Pace.Tombstones <= tombstoneLifetimeMax {
-			least += t.Pace.Tombstones
+		if t.TimeLimits.Tombstones <= tombstoneLifetimeMax {
+			least += t.TimeLimits.Tombstones
 		}
 	}
 
-	g := t.Given
+	g := t.TimingOverride
 	return schedule.Timing{
 		Head:     cmp.Or(g.Head, gap/2),
 		Tail:     cmp.Or(g.Tail, gap/2),
@@ -98,7 +98,8 @@ func (t Turns) lengthOfTurn(title string) time.Duration {
 	return length + t.Reserved(title) + t.timeBeforeWindow(kind) + t.timeAfterWindow(kind)
 }
 
-// Of returns a nemesis whose parts take turns. n is one kind, or from [Compose] or [Possible].
+// Of returns a nemesis whose parts take turns. n is one kind, or from [Compose] or
+// [ComposeSupported].
 func (t Turns) Of(n harness.Nemesis) harness.Nemesis {
 	switch n := n.(type) {
 	case *supportedNemeses:

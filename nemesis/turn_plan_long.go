@@ -20,7 +20,8 @@ const gapAfterLongFault = 500 * time.Millisecond
 // serve.
 func (t Turns) survivableFaultNames(title string) (names []string) {
 	kind, given, limited := strings.Cut(title, "=")
-	if t.Outage == 0 || t.Given.FaultMax > 0 || t.hasNoOwnTurn(title) || kind != PauseKind && kind != PartitionKind {
+	if t.Outage == 0 || t.TimingOverride.FaultMax > 0 || t.hasNoOwnTurn(title) ||
+		kind != PauseKind && kind != PartitionKind {
 		return nil
 	}
 

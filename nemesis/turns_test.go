@@ -20,7 +20,7 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 		c, now := startFakeCluster(t)
 		w := &wipeRecordingCluster{Cluster: c}
 		n := Compose(&Membership{}, &Kill{})
-		n.(harness.TargetAware).Meet(&fake.Store{Moves: 8 * time.Second})
+		n.(harness.TargetAware).SetTarget(&fake.Store{Moves: 8 * time.Second})
 		e, err := n.Inject(t.Context(), w, leaveOne, now)
 		if err != nil {
 			t.Fatal(err)
@@ -28,7 +28,7 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 
 		var heal sync.WaitGroup
 		heal.Go(func() {
-			if err := n.Heal(t.Context(), w, leaveOne, &e, now); err != nil || !e.Proven() {
+			if err := n.Heal(t.Context(), w, leaveOne, &e, now); err != nil || !e.IsVerified() {
 				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})
@@ -63,7 +63,7 @@ func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Kill{})
-		n.(harness.TargetAware).Meet(&fake.Store{})
+		n.(harness.TargetAware).SetTarget(&fake.Store{})
 		most := harness.Fault{ID: "f2", Kind: KillKind, Name: "majority", Nodes: []harness.NodeID{"n1", "n2", "n4"}}
 		killed, err := n.Inject(t.Context(), c, most, now)
 		if err != nil {
@@ -73,7 +73,7 @@ func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 		var change sync.WaitGroup
 		change.Go(func() {
 			e, err := n.Inject(t.Context(), c, leaveOne, now)
-			if err := errors.Join(err, n.Heal(t.Context(), c, leaveOne, &e, now)); err != nil || !e.Proven() {
+			if err := errors.Join(err, n.Heal(t.Context(), c, leaveOne, &e, now)); err != nil || !e.IsVerified() {
 				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})
@@ -93,7 +93,7 @@ func TestChangeWhoseTurnCameLateIsMissed(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c, now := startFakeCluster(t)
 			m := &Membership{}
-			m.Meet(&fake.Store{Refuse: 1000})
+			m.SetTarget(&fake.Store{Refuse: 1000})
 			if err := m.turn.acquire(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -149,7 +149,7 @@ func TestIncompleteReplacementIsFinishedBeforeReverting(t *testing.T) {
 			t.Fatalf("%v, %+v; want an error and no injection", err, e)
 		}
 		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || s.asked != 2 ||
-			!c.Healthy() || e.Proven() {
+			!c.Healthy() || e.IsVerified() {
 			t.Errorf("%v after %d replacements, healthy %t, %+v; want 2 replacements, healthy and unverified",
 				err, s.asked, c.Healthy(), e)
 		}
@@ -181,7 +181,7 @@ func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, now := startFakeCluster(t)
 				n := Compose(&Clock{}, &Disk{}, &Pause{})
-				n.(harness.TargetAware).Meet(&fake.Store{})
+				n.(harness.TargetAware).SetTarget(&fake.Store{})
 				if err := n.Check(c); err != nil {
 					t.Fatal(err)
 				}
@@ -198,15 +198,15 @@ func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 					if second, err = n.Inject(t.Context(), c, faults[1], now); err != nil {
 						t.Error(err)
 					}
-					c.Use("n1")
-					if err := n.Heal(t.Context(), c, faults[1], &second, now); err != nil || !second.Proven() {
+					c.WriteToDisk("n1")
+					if err := n.Heal(t.Context(), c, faults[1], &second, now); err != nil || !second.IsVerified() {
 						t.Errorf("%v, %+v; want a verified fault", err, second)
 					}
 				})
 
 				time.Sleep(3 * time.Second)
-				c.Use("n1")
-				if err := n.Heal(t.Context(), c, faults[0], &first, now); err != nil || !first.Proven() {
+				c.WriteToDisk("n1")
+				if err := n.Heal(t.Context(), c, faults[0], &first, now); err != nil || !first.IsVerified() {
 					t.Errorf("%v, %+v; want a verified fault", err, first)
 				}
 
@@ -260,7 +260,7 @@ func TestChangeWhoseTurnNeverComesHasMissed(t *testing.T) {
 		defer cancel()
 		e, _ := m.Inject(ctx, c, next, now)
 		err = errors.Join(m.Heal(t.Context(), c, next, &e, now), m.Heal(t.Context(), c, leaveOne, &first, now))
-		if err != nil || !e.Missed || len(e.Problems) != 1 || !first.Proven() || !c.Healthy() {
+		if err != nil || !e.Missed || len(e.Problems) != 1 || !first.IsVerified() || !c.Healthy() {
 			t.Errorf("%v; the first %+v, the next %+v", err, first, e)
 		}
 	})
@@ -270,7 +270,7 @@ func TestRewoundMemberThatIsPausedIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{Names: []string{rewindName}}, &Pause{})
-		n.(harness.TargetAware).Meet(&fake.Store{})
+		n.(harness.TargetAware).SetTarget(&fake.Store{})
 		member := []harness.NodeID{"n3"}
 		f := harness.Fault{ID: "f1", Kind: MembershipKind, Name: rewindName, Nodes: member, Spare: "n6"}
 		e, err := n.Inject(t.Context(), c, f, now)
@@ -280,7 +280,7 @@ func TestRewoundMemberThatIsPausedIsAlive(t *testing.T) {
 
 		var heal sync.WaitGroup
 		heal.Go(func() {
-			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
+			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.IsVerified() {
 				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})

@@ -39,7 +39,7 @@ func (t Turns) timeAfterWindow(kind string) time.Duration {
 // [Turns.laggingMemberFault].
 func (t Turns) timeBeforeWindow(kind string) time.Duration {
 	if t.Windows && kind == MembershipKind {
-		return t.Pace.Notice + 4*time.Second
+		return t.TimeLimits.Notice + 4*time.Second
 	}
 	return 0
 }
@@ -62,7 +62,7 @@ func (t Turns) hasNoOwnTurn(title string) bool {
 // durationSpanningChange returns how long a fault lasts from the start of a membership change. Data
 // may move seconds after the command.
 func (t Turns) durationSpanningChange(r *rand.Rand) time.Duration {
-	return t.Pace.Notice + randomDuration(r, 5*time.Second, 8*time.Second)
+	return t.TimeLimits.Notice + randomDuration(r, 5*time.Second, 8*time.Second)
 }
 
 // laggingMemberFault returns a fault that keeps an old member away from before a change until its
@@ -182,7 +182,7 @@ func (t Turns) randomTrigger(r *rand.Rand, opener harness.Fault) *harness.Trigge
 		}
 		return trigger
 	}
-	trigger.Event, trigger.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWaitMax
+	trigger.Event, trigger.Within = t.Events[r.IntN(len(t.Events))], t.TimeLimits.Notice+eventWaitMax
 	return trigger
 }
 

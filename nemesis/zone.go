@@ -23,8 +23,8 @@ func zoneFaultMaker() schedule.Maker {
 // zonePlanner is the part of a nemesis that knows the zones of the nodes.
 type zonePlanner struct{ zones harness.Zones }
 
-// Meet asks the target for the zones of its nodes.
-func (z *zonePlanner) Meet(t harness.Target) { z.zones = optional.TraitsOf(t).Zones }
+// SetTarget asks the target for the zones of its nodes.
+func (z *zonePlanner) SetTarget(t harness.Target) { z.zones = optional.TraitsOf(t).Zones }
 
 // checkZones returns an error if the names ask for a zone, and no other zone would remain.
 func (z *zonePlanner) checkZones(kind string, names []string, c harness.Cluster) error {
@@ -50,7 +50,7 @@ func (z *zonePlanner) assignZoneNodes(r *rand.Rand, nodes []harness.NodeID, plan
 		plan[i].Nodes = z.zones.In(zones[left[0]], nodes)
 		left = left[1:]
 		if f.Kind == PartitionKind {
-			plan[i].Links = grudge.Off(nodes, plan[i].Nodes)
+			plan[i].Links = grudge.LinksAcross(nodes, plan[i].Nodes)
 		}
 	}
 	return plan

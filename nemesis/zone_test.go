@@ -25,7 +25,7 @@ func TestZoneFaultsTakeEachZoneInTurn(t *testing.T) {
 	c := fake.New(5)
 	for _, k := range []Kind{partitionFaults, killFaults, powerFaults} {
 		n := k.New([]string{zoneFaultName}, schedule.Timing{})
-		n.(harness.TargetAware).Meet(zonedTarget{zones: harness.Zones{"a", "b", "c"}})
+		n.(harness.TargetAware).SetTarget(zonedTarget{zones: harness.Zones{"a", "b", "c"}})
 		plan := n.Plan(rand.New(rand.NewPCG(1, 2)), c.Nodes(), time.Minute)
 		if err := schedule.Validate(plan, c.Nodes(), time.Minute); err != nil {
 			t.Fatal(err)
@@ -44,7 +44,7 @@ func TestZoneFaultsNeedTwoZones(t *testing.T) {
 	for _, k := range []Kind{partitionFaults, killFaults} {
 		for _, zones := range []harness.Zones{nil, {"a", "a"}, {"a", "b"}} {
 			n := k.New([]string{zoneFaultName}, schedule.Timing{})
-			n.(harness.TargetAware).Meet(zonedTarget{zones: zones})
+			n.(harness.TargetAware).SetTarget(zonedTarget{zones: zones})
 			err := n.Check(fake.New(3))
 			if refused := err != nil && strings.Contains(err.Error(),
 				"--zones"); refused == slices.Contains(zones, "b") {

@@ -23,7 +23,7 @@ import (
 //	{"f":"transfer","keys":[FROM,TO],"args":{"amount":3}}
 //	{"f":"balances","keys":[...]}, whose result has a number for each key
 var bank = workloads.Definition{
-	Name: "bank", Things: "bank accounts", Doc: "transfers between accounts are atomic",
+	Name: "bank", DataName: "bank accounts", Doc: "transfers between accounts are atomic",
 	For: func(t harness.Terms) (p workloads.Parts, err error) {
 		p.Generator = func(s harness.Setup) harness.Generator {
 			return generator.Stagger(s.Rate, s.Seed, generator.Func(drawBankOp))

@@ -13,9 +13,9 @@ import (
 
 // A Definition describes a workload for third-party stores.
 type Definition struct {
-	Name   string
-	Doc    string // one sentence
-	Things string // what clients read and write, in the plural: "registers"
+	Name     string
+	Doc      string // one sentence
+	DataName string // what clients read and write, in the plural: "registers"
 	// Transactions is set if the workload checks isolation levels, and not single-key models.
 	Transactions bool
 	Clients      int // minimum for the default number of clients
@@ -39,14 +39,14 @@ type Parts struct {
 // consistency model unchecked.
 func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	var err error
-	if t.Promise, err = harness.ParseConsistencyModel(string(t.Promise)); err != nil {
+	if t.Model, err = harness.ParseConsistencyModel(string(t.Model)); err != nil {
 		return harness.Workload{}, err
 	}
 
 	// These are the same model, under its names for single keys and for transactions.
-	if t.Promise == harness.Linearizable || t.Promise == harness.StrictSerializable {
-		if t.Promise = harness.Linearizable; d.Transactions {
-			t.Promise = harness.StrictSerializable
+	if t.Model == harness.Linearizable || t.Model == harness.StrictSerializable {
+		if t.Model = harness.Linearizable; d.Transactions {
+			t.Model = harness.StrictSerializable
 		}
 	}
 
@@ -61,7 +61,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 
 	w := parts.Workload
 	w.Name, w.Doc, w.Terms = d.Name, d.Doc, t
-	w.Terms.Says = cmp.Or(parts.Invariant, t.Promise.Says(d.Things))
+	w.Terms.Guarantee = cmp.Or(parts.Invariant, t.Model.Describe(d.DataName))
 	w.Checkers = slices.Concat(selected, []harness.Checker{property.LivenessChecker(), uptime.Checker()}, w.Checkers)
 	if w.Invoke == nil {
 		w.Invoke = w.Perform

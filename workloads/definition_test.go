@@ -132,7 +132,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 
 func define(t *testing.T, d workloads.Definition, model harness.ConsistencyModel) harness.Workload {
 	t.Helper()
-	w, err := d.New(harness.Terms{Promise: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix})
+	w, err := d.New(harness.Terms{Model: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,10 +205,10 @@ func TestWorkloadsWithCustomFunctions(t *testing.T) {
 func TestDefinitionIsRefusedUnlessItFitsTheStore(t *testing.T) {
 	for want, terms := range map[string]harness.Terms{
 		"queue needs clients that do drain": {
-			Promise: harness.EventuallyOne, Abilities: harness.Abilities{Can: []string{"enqueue"}},
+			Model: harness.EventuallyOne, Abilities: harness.Abilities{Can: []string{"enqueue"}},
 		},
 		"queue cannot check read-your-writes, which the model session includes": {
-			Promise: harness.SessionOrder, Abilities: harness.Abilities{Can: functions},
+			Model: harness.SessionOrder, Abilities: harness.Abilities{Can: functions},
 		},
 	} {
 		if _, err := queue.New(terms); err == nil || err.Error() != want {

@@ -22,7 +22,7 @@ import (
 //
 // The final reads drain the queue until it is empty on all nodes.
 var queue = workloads.Definition{
-	Name: "queue", Things: "queues", Doc: "every acknowledged item is delivered",
+	Name: "queue", DataName: "queues", Doc: "every acknowledged item is delivered",
 	For: func(t harness.Terms) (p workloads.Parts, err error) {
 		p.Generator = func(s harness.Setup) harness.Generator {
 			return generator.Stagger(s.Rate, s.Seed, generator.Func(drawQueueOp))
@@ -79,5 +79,5 @@ func checkQueue(_ context.Context, h []harness.Op) harness.Finding {
 			report("lost-item", item, acknowledged[item])
 		}
 	}
-	return found.Among(len(queued)).Finding("the queue", nil, nil)
+	return found.WithCases(len(queued)).Finding("the queue", nil, nil)
 }

@@ -279,37 +279,37 @@ func TestSplit(t *testing.T) {
 
 func TestGreetings(t *testing.T) {
 	for _, c := range []struct{ name, script, rule, says string }{
-		{"nothing", "cat >/dev/null", bridge.Greets, "no answer in"},
-		{"end", "echo 'no route' >&2; exit 1", bridge.Greets, "exit status 1; it had printed: no route"},
-		{"words", "echo ready; cat >/dev/null", bridge.Prints, `printed "ready"`},
+		{"nothing", "cat >/dev/null", bridge.RuleGreetsFirst, "no answer in"},
+		{"end", "echo 'no route' >&2; exit 1", bridge.RuleGreetsFirst, "exit status 1; it had printed: no route"},
+		{"words", "echo ready; cat >/dev/null", bridge.RuleJSONLines, `printed "ready"`},
 		{
-			"another version", `echo '{"protocol":2,"can":["get"]}'; cat >/dev/null`, bridge.Speaks,
+			"another version", `echo '{"protocol":2,"can":["get"]}'; cat >/dev/null`, bridge.RuleProtocolVersion,
 			`say "protocol":1`,
 		},
-		{"no version", `echo '{"can":["get"]}'; cat >/dev/null`, bridge.Speaks, `say "protocol":1`},
-		{"no functions", `echo '{"protocol":1}'; cat >/dev/null`, bridge.Names, "lists no functions"},
+		{"no version", `echo '{"can":["get"]}'; cat >/dev/null`, bridge.RuleProtocolVersion, `say "protocol":1`},
+		{"no functions", `echo '{"protocol":1}'; cat >/dev/null`, bridge.RuleKnownFunctions, "lists no functions"},
 		{
 			"unknown function", `echo '{"protocol":1,"can":["get","write"]}'; cat >/dev/null`,
-			bridge.Names, `"write"`,
+			bridge.RuleKnownFunctions, `"write"`,
 		},
 		{
 			"reserved function", `echo '{"protocol":1,"can":["get","audit"]}'; cat >/dev/null`,
-			bridge.Names, `"audit"`,
+			bridge.RuleKnownFunctions, `"audit"`,
 		},
 		{
 			"unknown field", `echo '{"protocol":1,"can":["get"],"name":"x"}'; cat >/dev/null`,
-			bridge.Greets, `"name"`,
+			bridge.RuleGreetsFirst, `"name"`,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := shellClient(c.script)
-			o.Greeting = 20 * time.Second
+			o.GreetingTimeout = 20 * time.Second
 			if c.name == "nothing" {
-				o.Greeting = 200 * time.Millisecond
+				o.GreetingTimeout = 200 * time.Millisecond
 			}
-			_, err := o.Ask(t.Context(), hello)
-			var b *bridge.Broken
+			_, err := o.ReadAbilities(t.Context(), hello)
+			var b *bridge.ProtocolError
 			if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) ||
 				!harness.Definite(err) {
 				t.Errorf("got %v, want the rule %q with %q", err, c.rule, c.says)
@@ -328,8 +328,8 @@ func TestGreetings(t *testing.T) {
 			`"settings":{"reads":"serializable","\u00e4":"\n"}}`,
 	}
 
-	if able, err := o.Ask(t.Context(), hello); err != nil || len(able.Can) != 1 || !able.Contexts ||
-		!able.Doubles || !able.Collects || !able.Decrements || !able.Rewrites {
+	if able, err := o.ReadAbilities(t.Context(), hello); err != nil || len(able.Can) != 1 || !able.Contexts ||
+		!able.MayApplyTwice || !able.CollectsTombstones || !able.Decrements || !able.Rewrites {
 		t.Errorf("got %v, %v; want one function and all abilities", able, err)
 	}
 }
@@ -350,9 +350,9 @@ func TestClientIsKilledWithItsChildren(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	var b *bridge.Broken
-	if err := client.Close(); !errors.As(err, &b) || b.Rule != bridge.Ends {
-		t.Errorf("got %v, want the rule %q", err, bridge.Ends)
+	var b *bridge.ProtocolError
+	if err := client.Close(); !errors.As(err, &b) || b.Rule != bridge.RuleExitsAtEOF {
+		t.Errorf("got %v, want the rule %q", err, bridge.RuleExitsAtEOF)
 	}
 	if err := client.Close(); err != nil {
 		t.Errorf("closed twice: %v", err)
@@ -411,7 +411,7 @@ func TestStandardErrorIsRateLimited(t *testing.T) {
 	for range 4 {
 		clients.Go(func() {
 			o := shellClient(greet + `yes "one of many" | head -n 100000 >&2; cat >/dev/null`)
-			o.Stderr, o.Farewell = &w, time.Minute // it must not be killed while it prints
+			o.Stderr, o.ExitTimeout = &w, time.Minute // it must not be killed while it prints
 			c, err := o.Open(context.Background(), hello)
 			if err != nil {
 				t.Error(err)

@@ -35,8 +35,8 @@ var (
 	errOverdue = errors.New("the deadline had already passed")
 )
 
-// Able returns the abilities that the program declared in its first greeting.
-func (c *Client) Able() harness.Abilities { return c.abilities }
+// Abilities returns the abilities that the program declared in its first greeting.
+func (c *Client) Abilities() harness.Abilities { return c.abilities }
 
 // Ended reports whether the process has ended, so that the next operation would start a new one.
 func (c *Client) Ended() bool { return c.process == nil }
@@ -66,14 +66,14 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	}
 	if err == nil {
 		if violationErr := r.checkFieldsFor(op); violationErr != nil {
-			err = asViolation(violationErr, c.options.maskSecrets(text), Words)
+			err = asViolation(violationErr, c.options.maskSecrets(text), RuleResponseFormat)
 		}
 	}
 	if err == nil {
 		return r.reading, r.asError(op.F)
 	}
 
-	explainedErr := c.process.stopAndExplain(err, Answers, time.Since(began))
+	explainedErr := c.process.stopAndExplain(err, RuleAnswersOnce, time.Since(began))
 	c.process.stop(0)
 	c.process = nil
 	if harness.Definite(err) {
@@ -110,6 +110,7 @@ func (c *Client) Close() error {
 	if p == nil || !p.stop(p.exitGrace) {
 		return nil
 	}
-	return newViolation(Ends, fmt.Sprintf("the client was still running %v after the end of its input", p.exitGrace),
+	return newViolation(RuleExitsAtEOF, fmt.Sprintf("the client was still running %v after the end of its input",
+		p.exitGrace),
 		"leave the loop that reads operations when there is no further line")
 }

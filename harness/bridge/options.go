@@ -37,9 +37,9 @@ type Options struct {
 	// Both are masked. It is optional.
 	Trace func(request, answer string)
 
-	Greeting time.Duration // limit for the first answer; default 10s
+	GreetingTimeout time.Duration // limit for the first answer; default 10s
 	// how long a client may run after its input has ended; then it is killed; default 1s
-	Farewell time.Duration
+	ExitTimeout time.Duration
 
 	// Answered is set once a client has answered an operation; optional. The clients that share it
 	// then blame a timeout on the store, and not on output that was not flushed.
@@ -54,8 +54,8 @@ type Hello struct {
 	Workload string                    // the data type, such as "register" or "set"; optional
 }
 
-// Ask starts a client, reads its greeting and ends the client.
-func (o Options) Ask(ctx context.Context, h Hello) (harness.Abilities, error) {
+// ReadAbilities starts a client, reads its greeting and ends the client.
+func (o Options) ReadAbilities(ctx context.Context, h Hello) (harness.Abilities, error) {
 	p, able, err := o.startAndReadGreeting(ctx, h)
 	if err != nil {
 		return harness.Abilities{}, err
@@ -79,7 +79,7 @@ func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
 // startAndReadGreeting starts a process and reads its greeting. All errors are definite, because no
 // operation was sent.
 func (o Options) startAndReadGreeting(ctx context.Context, h Hello) (*process, harness.Abilities, error) {
-	limit := cmp.Or(o.Greeting, greetingDefault)
+	limit := cmp.Or(o.GreetingTimeout, greetingDefault)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
@@ -101,7 +101,7 @@ func (o Options) startAndReadGreeting(ctx context.Context, h Hello) (*process, h
 	}
 	if err != nil {
 		p.stop(0)
-		return nil, harness.Abilities{}, harness.NotDone(p.stopAndExplain(err, Greets, time.Since(began)))
+		return nil, harness.Abilities{}, harness.NotDone(p.stopAndExplain(err, RuleGreetsFirst, time.Since(began)))
 	}
 	return p, able, nil
 }

@@ -50,7 +50,7 @@ func (o Options) startProcess(node harness.NodeID) (*process, error) {
 		return nil, harness.NotDone(err)
 	}
 
-	p := &process{exited: make(chan struct{}), exitGrace: cmp.Or(o.Farewell, farewellDefault)}
+	p := &process{exited: make(chan struct{}), exitGrace: cmp.Or(o.ExitTimeout, farewellDefault)}
 	p.answered = cmp.Or(o.Answered, new(atomic.Bool))
 	p.cmd = &exec.Cmd{
 		Path:        path,
@@ -72,7 +72,7 @@ func (o Options) startProcess(node harness.NodeID) (*process, error) {
 	if err := p.cmd.Start(); err != nil {
 		closeAll(pipes[:]...)
 		if errors.Is(err, syscall.ENOEXEC) {
-			err = newViolation(Starts, o.Command[0]+" is not an executable for this machine",
+			err = newViolation(RuleStarts, o.Command[0]+" is not an executable for this machine",
 				"build it for this operating system and CPU")
 		}
 		return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
@@ -145,10 +145,10 @@ func (p *process) writeAndReadLine(ctx context.Context, request lineWriter) (str
 }
 
 // stopAndExplain stops a process that timed out or exited, and returns an error that says what
-// happened. The rule is [Greets] or [Answers].
+// happened. The rule is [RuleGreetsFirst] or [RuleAnswersOnce].
 func (p *process) stopAndExplain(err error, rule string, after time.Duration) error {
-	b := &Broken{Rule: rule, Remedy: answerAdvice, cause: err}
-	if rule == Greets {
+	b := &ProtocolError{Rule: rule, Remedy: answerAdvice, cause: err}
+	if rule == RuleGreetsFirst {
 		b.Remedy = greetingAdvice
 	}
 
@@ -158,14 +158,15 @@ func (p *process) stopAndExplain(err error, rule string, after time.Duration) er
 		b.Problem = fmt.Sprintf("the client gave no answer in %v", after.Round(time.Millisecond))
 		if p.out.partialLine != "" {
 			b.Problem += fmt.Sprintf(", only %s without the end of its line", quoteOutput(p.out.partialLine))
-		} else if rule == Answers && p.answered.Load() {
+		} else if rule == RuleAnswersOnce && p.answered.Load() {
 			b.Remedy = hangAdvice
 		}
 	case errors.Is(err, errExited):
 		p.stop(p.exitGrace)
 		b.Problem = fmt.Sprintf("the client ended before it answered, with %v", p.cmd.ProcessState)
-		if rule == Answers {
-			b.Rule, b.Remedy = Stays, "handle the errors of the store, and keep reading until standard input ends"
+		if rule == RuleAnswersOnce {
+			b.Rule, b.Remedy = RuleRunsUntilEOF,
+				"handle the errors of the store, and keep reading until standard input ends"
 		}
 	default:
 		return err

@@ -51,7 +51,7 @@ func (o Options) Check() error {
 func (o Options) findProgram() (string, error) {
 	if len(o.Command) == 0 || o.Command[0] == "" {
 		return "", newViolation(
-			Starts,
+			RuleStarts,
 			"there is no client command",
 			"name a program, such as ./client.py",
 		)
@@ -73,7 +73,7 @@ func (o Options) findProgram() (string, error) {
 		return "", fmt.Errorf("find client program %s: %w", name, err)
 	}
 	if problem, remedy := diagnoseStartFailure(path, name); problem != "" {
-		return "", newViolation(Starts, name+" "+problem, remedy)
+		return "", newViolation(RuleStarts, name+" "+problem, remedy)
 	}
 	return path, nil
 }

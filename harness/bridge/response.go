@@ -49,7 +49,7 @@ var wrongFieldAdvice = map[string]string{
 func parseResponse(text string, mask func(string) string) (clientResponse, error) {
 	r, err := decodeResponse(text)
 	if err != nil {
-		return clientResponse{}, asViolation(err, mask(text), Words)
+		return clientResponse{}, asViolation(err, mask(text), RuleResponseFormat)
 	}
 	return r, nil
 }
@@ -239,24 +239,25 @@ func parseGreeting(text string, mask func(string) string) (able harness.Abilitie
 		const want = "true or false"
 		err = cmp.Or(
 			o.readField("contexts", want, &able.Contexts),
-			o.readField("doubles", want, &able.Doubles),
-			o.readField("collects", want, &able.Collects),
+			o.readField("doubles", want, &able.MayApplyTwice),
+			o.readField("collects", want, &able.CollectsTombstones),
 			o.readField("decrements", want, &able.Decrements),
 			o.readField("rewrites", want, &able.Rewrites),
 		)
 	}
 	if err != nil {
-		return harness.Abilities{}, asViolation(err, mask(text), Greets)
+		return harness.Abilities{}, asViolation(err, mask(text), RuleGreetsFirst)
 	}
 	if string(o["protocol"]) != strconv.Itoa(Version) {
-		return harness.Abilities{}, newViolation(Speaks, "the client greeted with "+quoteOutput(mask(text)),
+		return harness.Abilities{}, newViolation(RuleProtocolVersion,
+			"the client greeted with "+quoteOutput(mask(text)),
 			`say "protocol":1`)
 	}
 
 	known := strings.Join((harness.Basic | harness.Optional).Functions(), ", ")
 	if len(able.Can) == 0 {
 		return harness.Abilities{}, newViolation(
-			Names,
+			RuleKnownFunctions,
 			"the client lists no functions",
 			`say "can":["get","put"]; there are `+known,
 		)
@@ -264,7 +265,8 @@ func parseGreeting(text string, mask func(string) string) (able harness.Abilitie
 
 	for _, f := range able.Can {
 		if isMisnamedFunction(f, able.Can) {
-			return harness.Abilities{}, newViolation(Names, "the client lists the function "+quoteOutput(f),
+			return harness.Abilities{}, newViolation(RuleKnownFunctions,
+				"the client lists the function "+quoteOutput(f),
 				"there are "+known+", and the custom functions of workloads")
 		}
 	}
@@ -291,7 +293,7 @@ func isMisnamedFunction(f string, functions []string) bool {
 // isReservedFunction reports whether neither a client nor a workload may use a function's name.
 func isReservedFunction(f string) bool { return !harness.Basic.Of(f) && !harness.Op{F: f}.IsCustom() }
 
-// asViolation converts a mistake in a line of output to a [Broken] error for a rule.
+// asViolation converts a mistake in a line of output to a [ProtocolError] for a rule.
 func asViolation(err error, text, rule string) error {
 	var e *formatError
 	if !errors.As(err, &e) {
@@ -300,7 +302,7 @@ func asViolation(err error, text, rule string) error {
 
 	b := newViolation(rule, fmt.Sprintf("the client printed %s, which %s", quoteOutput(text), e.problem), e.remedy)
 	if e.isSyntaxError {
-		b.Rule = Prints
+		b.Rule = RuleJSONLines
 	}
 	if e.kind != "" {
 		b.cause = errorkind.Mark(e.kind, e)
@@ -310,7 +312,7 @@ func asViolation(err error, text, rule string) error {
 	case b.Remedy != "":
 	case strings.HasPrefix(text, "{'"):
 		b.Remedy = "JSON has double quotes, in Python print(json.dumps(answer), flush=True)"
-	case rule == Greets:
+	case rule == RuleGreetsFirst:
 		b.Remedy = greetingAdvice
 	default:
 		b.Remedy = printAdvice

@@ -15,30 +15,30 @@ import (
 
 func TestMalformedAnswersAreRejected(t *testing.T) {
 	for _, c := range []struct{ text, rule, says string }{
-		{`ready`, Prints, "standard error"},
-		{`{'kind': 'ok'}`, Prints, "json.dumps"},
-		{`{"kind":"ok"`, Prints, "unexpected end of JSON input"},
-		{`{"kind":"ok",}`, Prints, "is not JSON: invalid character"},
-		{`{"kind":"ok"} {"kind":"ok"}`, Prints, "one line per answer"},
-		{`["ok"]`, Prints, "want {...}"},
-		{"{\"kind\":\"ok\",\"siblings\":[{\"value\":\"\xff\"}]}", Words, `{"bytes":"<base64>"}`},
-		{`{"kind":"ok","siblings":[{"value":"\udcff"}]}`, Words, `{"bytes":"<base64>"}`},
-		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, Prints, "escape"},
-		{`{"kind":"ok","siblings":[{"value":5}]}`, Words, "put text in quotes"},
-		{`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, Words, `"{\"items\":[\"1\",\"2\"]}"`},
-		{`{"kind":"ok","siblings":[{}]}`, Words, "without exactly one value"},
-		{`{"kind":"ok","siblings":[{"value":"a","bytes":"YQ=="}]}`, Words, "without exactly one value"},
-		{`{"kind":"ok","siblings":"a"}`, Words, `a list in "siblings"`},
-		{`{"kind":"ok","value":"a"}`, Words, `"siblings":[{"value":"a"}]`},
-		{`{"kind":"ok","items":["a"]}`, Words, "one sibling"},
-		{`{"kind":"ok","Token":"MQ=="}`, Words, `field "Token"`},
-		{`{"kind":"ok","token":"1"}`, Words, "not base64"},
-		{`{"kind":"yes"}`, Words, `unknown kind "yes"`},
-		{`{"kind":null}`, Words, `no "kind"`},
-		{`{"kind":"ok","error":"lost"}`, Words, "info"},
+		{`ready`, RuleJSONLines, "standard error"},
+		{`{'kind': 'ok'}`, RuleJSONLines, "json.dumps"},
+		{`{"kind":"ok"`, RuleJSONLines, "unexpected end of JSON input"},
+		{`{"kind":"ok",}`, RuleJSONLines, "is not JSON: invalid character"},
+		{`{"kind":"ok"} {"kind":"ok"}`, RuleJSONLines, "one line per answer"},
+		{`["ok"]`, RuleJSONLines, "want {...}"},
+		{"{\"kind\":\"ok\",\"siblings\":[{\"value\":\"\xff\"}]}", RuleResponseFormat, `{"bytes":"<base64>"}`},
+		{`{"kind":"ok","siblings":[{"value":"\udcff"}]}`, RuleResponseFormat, `{"bytes":"<base64>"}`},
+		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, RuleJSONLines, "escape"},
+		{`{"kind":"ok","siblings":[{"value":5}]}`, RuleResponseFormat, "put text in quotes"},
+		{`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, RuleResponseFormat, `"{\"items\":[\"1\",\"2\"]}"`},
+		{`{"kind":"ok","siblings":[{}]}`, RuleResponseFormat, "without exactly one value"},
+		{`{"kind":"ok","siblings":[{"value":"a","bytes":"YQ=="}]}`, RuleResponseFormat, "without exactly one value"},
+		{`{"kind":"ok","siblings":"a"}`, RuleResponseFormat, `a list in "siblings"`},
+		{`{"kind":"ok","value":"a"}`, RuleResponseFormat, `"siblings":[{"value":"a"}]`},
+		{`{"kind":"ok","items":["a"]}`, RuleResponseFormat, "one sibling"},
+		{`{"kind":"ok","Token":"MQ=="}`, RuleResponseFormat, `field "Token"`},
+		{`{"kind":"ok","token":"1"}`, RuleResponseFormat, "not base64"},
+		{`{"kind":"yes"}`, RuleResponseFormat, `unknown kind "yes"`},
+		{`{"kind":null}`, RuleResponseFormat, `no "kind"`},
+		{`{"kind":"ok","error":"lost"}`, RuleResponseFormat, "info"},
 	} {
 		_, err := parseResponse(c.text, Options{}.maskSecrets)
-		var b *Broken
+		var b *ProtocolError
 		if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want the rule %q with %q", c.text, err, c.rule, c.says)
 		}
@@ -161,7 +161,7 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := parseResponse(text, Options{}.maskSecrets)
 		if err != nil {
-			var b *Broken
+			var b *ProtocolError
 			if !errors.As(err, &b) || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||
 				!utf8.ValidString(err.Error()) {
 				t.Fatalf("%q: got %#v, want a Broken error with a rule, a problem and a remedy, in valid UTF-8",

@@ -66,7 +66,7 @@ func (r *stdoutReader) readLongLine(part []byte) ([]byte, error) {
 		}
 		if len(whole) > LineMax {
 			return nil, newViolation(
-				Prints,
+				RuleJSONLines,
 				fmt.Sprintf("the client printed a line longer than %d MiB", LineMax>>20),
 				printAdvice,
 			)
@@ -105,7 +105,7 @@ func (r *stdoutReader) checkSilentAndOpen() error {
 
 func extraOutputError(text string) error {
 	return newViolation(
-		Answers, "the client printed "+quoteOutput(text)+" and more than one line for an operation",
+		RuleAnswersOnce, "the client printed "+quoteOutput(text)+" and more than one line for an operation",
 		"write one line per operation; "+printAdvice,
 	)
 }

@@ -27,7 +27,7 @@ type Workload struct {
 
 // WorkloadHello is the first message to a workload program.
 type WorkloadHello struct {
-	Promises harness.ConsistencyModel `json:"promises"`
+	Model harness.ConsistencyModel `json:"promises"`
 	// The other fields are set if the program is started to generate operations.
 	Nodes       []harness.NodeID `json:"nodes"`
 	Concurrency int              `json:"concurrency"`
@@ -52,7 +52,7 @@ const (
 
 // Workload starts the command as a workload program, and reads its greeting.
 func (o Options) Workload(ctx context.Context, h WorkloadHello) (*Workload, error) {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.Greeting, greetingDefault))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.GreetingTimeout, greetingDefault))
 	defer cancel()
 
 	p, err := o.startProcess("workload")
@@ -70,7 +70,7 @@ func (o Options) Workload(ctx context.Context, h WorkloadHello) (*Workload, erro
 		WorkloadHello
 	}{Version, h}
 
-	err = w.call(ctx, Greets, hello, greetingExample, func(text []byte) (err error) {
+	err = w.call(ctx, RuleGreetsFirst, hello, greetingExample, func(text []byte) (err error) {
 		w.WorkloadGreeting, err = parseWorkloadGreeting(text)
 		return err
 	})
@@ -91,7 +91,7 @@ func (w *Workload) Generate(
 		Time      time.Duration `json:"time"`
 		Completed []harness.Op  `json:"completed"`
 	}{"generate", process, at, append([]harness.Op{}, completed...)}
-	err = w.call(ctx, Answers, request, operationExample, func(text []byte) (err error) {
+	err = w.call(ctx, RuleAnswersOnce, request, operationExample, func(text []byte) (err error) {
 		d, err = parseGeneratorResponse(text, w.Needs)
 		return err
 	})
@@ -102,7 +102,7 @@ func (w *Workload) Generate(
 // Check asks the program for its verdict on a history, with its summary and anomalies.
 func (w *Workload) Check(ctx context.Context, h []harness.Op) (f harness.Finding, err error) {
 	request := func(out io.Writer) error { return writeCheckRequest(out, h) }
-	err = w.callWithLineWriter(ctx, Answers, request, verdictExample, func(text []byte) (err error) {
+	err = w.callWithLineWriter(ctx, RuleAnswersOnce, request, verdictExample, func(text []byte) (err error) {
 		f, err = parseVerdict(text)
 		return err
 	})
@@ -141,7 +141,7 @@ func (w *Workload) Close() error {
 	_ = p.in.Close() // nothing is buffered
 	_ = p.out.from.SetReadDeadline(time.Now().Add(p.exitGrace))
 	text, err := p.out.readLine()
-	if err == nil || errors.As(err, new(*Broken)) {
+	if err == nil || errors.As(err, new(*ProtocolError)) {
 		return w.stopWithError("printed more lines than it was asked for, such as " + quoteOutput(p.out.mask(text)))
 	}
 	if killed := p.stop(p.exitGrace); !killed && !p.cmd.ProcessState.Success() {
@@ -165,7 +165,7 @@ func (w *Workload) callWithLineWriter(
 	ctx context.Context, rule string, request lineWriter, example string, parse func([]byte) error,
 ) error {
 	send := w.process.roundTrip
-	if rule == Greets { // it may have greeted already
+	if rule == RuleGreetsFirst { // it may have greeted already
 		send = w.process.writeAndReadLine
 	}
 
@@ -176,7 +176,7 @@ func (w *Workload) callWithLineWriter(
 	}
 
 	var e *formatError
-	var b *Broken
+	var b *ProtocolError
 	switch {
 	case err == nil:
 		return nil

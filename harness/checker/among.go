@@ -16,14 +16,14 @@ var (
 	_ optional.WorkloadChecker = filteredChecker{}
 )
 
-// Among restricts a checker to some of the keys, and renames it.
-func Among(name string, keys func(key string) bool, c harness.Checker) harness.Checker {
+// ForKeys restricts a checker to some of the keys, and renames it.
+func ForKeys(name string, keys func(key string) bool, c harness.Checker) harness.Checker {
 	return (&keyFilter{matches: keys}).wrap(name, c)
 }
 
-// AllAmong applies [Among] to the checkers of the workload with this name. It prefixes their names
-// with name, and sets the [harness.Finding.Workload] of their findings.
-func AllAmong(name string, keys func(key string) bool, checkers ...harness.Checker) []harness.Checker {
+// ForWorkloadKeys applies [ForKeys] to the checkers of the workload with this name. It prefixes
+// their names with name, and sets the [harness.Finding.Workload] of their findings.
+func ForWorkloadKeys(name string, keys func(key string) bool, checkers ...harness.Checker) []harness.Checker {
 	f, out := &keyFilter{matches: keys, workload: name}, make([]harness.Checker, len(checkers))
 	for i, c := range checkers {
 		out[i] = f.wrap(name+" "+c.Name(), c)
@@ -95,17 +95,17 @@ func (c filteredChecker) CheckBatches(ctx context.Context, h *batch.History) har
 	return f
 }
 
-// Alone returns a copy of the checker that builds its own index; see [index.Share].
-func (c filteredChecker) Alone() harness.Checker {
+// WithOwnIndex returns a copy of the checker that builds its own index; see [index.Share].
+func (c filteredChecker) WithOwnIndex() harness.Checker {
 	section := &keyFilter{matches: c.section.matches, workload: c.Workload()}
 	return filteredChecker{withOwnIndex(c.Checker), c.name, section}
 }
 
-// planAwareFilteredChecker is the [Among] wrapper for a checker that needs the run's plan.
+// planAwareFilteredChecker is the [ForKeys] wrapper for a checker that needs the run's plan.
 type planAwareFilteredChecker struct{ filteredChecker }
 
-func (a planAwareFilteredChecker) Brief(p harness.Plan) harness.Checker {
-	a.Checker = a.Checker.(harness.PlanAware).Brief(p)
+func (a planAwareFilteredChecker) WithPlan(p harness.Plan) harness.Checker {
+	a.Checker = a.Checker.(harness.PlanAware).WithPlan(p)
 	return a.filteredChecker
 }
 
@@ -113,7 +113,7 @@ func (a planAwareFilteredChecker) Brief(p harness.Plan) harness.Checker {
 // would ask for that index, so it would never be released.
 func withOwnIndex(c harness.Checker) harness.Checker {
 	if member, ok := c.(optional.IndexSharer); ok {
-		return member.Alone()
+		return member.WithOwnIndex()
 	}
 	return c
 }

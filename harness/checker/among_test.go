@@ -25,30 +25,33 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 		c             harness.Checker
 		want          harness.Verdict
 	}{
-		{"both copies are gone", lost + first + next + stale, Outliving(recency), harness.Valid},
-		{"one copy is left", lost + first + stale, Outliving(recency), harness.Invalid},
-		{"no disk was lost", lost + stale, Outliving(recency), harness.Invalid},
-		{"another key is written later", lost + first + next + stale + other, Outliving(recency), harness.Invalid},
+		{"both copies are gone", lost + first + next + stale, ExceptKeysOnLostDisks(recency), harness.Valid},
+		{"one copy is left", lost + first + stale, ExceptKeysOnLostDisks(recency), harness.Invalid},
+		{"no disk was lost", lost + stale, ExceptKeysOnLostDisks(recency), harness.Invalid},
+		{
+			"another key is written later", lost + first + next + stale + other, ExceptKeysOnLostDisks(recency),
+			harness.Invalid,
+		},
 		{
 			"another key is never read", lost + first + next + stale + "0 put y b ok\n",
-			Outliving(recency), harness.Valid,
+			ExceptKeysOnLostDisks(recency), harness.Valid,
 		},
 		{
 			"only keys of other checkers are read", lost + first + next + stale + other,
-			Outliving(Among("x", func(k string) bool { return k == "x" }, recency)), harness.Valid,
+			ExceptKeysOnLostDisks(ForKeys("x", func(k string) bool { return k == "x" }, recency)), harness.Valid,
 		},
 		{
 			"final reads count after a rewind",
 			"0 into s 1 ok\n" + strings.Replace(first, "replace", "rewind", 1) + "final n2 s holds=\n",
-			Surviving(OnlyFinalReads(datatype.Contents(false))), harness.Invalid,
+			ExceptAfterDiskLoss(OnlyFinalReads(datatype.Contents(false))), harness.Invalid,
 		},
 		{
 			"two disks were lost", "0 into s 1 ok\n" + first + next + "1 get s ok holds=\n",
-			Surviving(datatype.Contents(true)), harness.Valid,
+			ExceptAfterDiskLoss(datatype.Contents(true)), harness.Valid,
 		},
 		{
 			"one disk was lost", "0 into s 1 ok\n" + first + "1 get s ok holds=\n",
-			Surviving(datatype.Contents(true)), harness.Invalid,
+			ExceptAfterDiskLoss(datatype.Contents(true)), harness.Invalid,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -91,7 +94,7 @@ func TestExpiringContents(t *testing.T) {
 func TestAmongChecksOnlySelectedKeys(t *testing.T) {
 	h := checkertest.History(t, "0 into a 1 ok\n0 into b 1 ok\n1 get a ok holds=1\n1 get b ok holds=\n")
 	for key, want := range map[string]harness.Verdict{"a": harness.Valid, "b": harness.Invalid} {
-		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, datatype.Contents(true))
+		c := ForKeys("some", func(k string) bool { return strings.HasPrefix(k, key) }, datatype.Contents(true))
 		if f := c.Check(t.Context(), h); f.Verdict != want || f.Checker != "some" || c.Name() != "some" {
 			t.Errorf("key %s: %s: %s, want %s under the wrapper's name", key, f.Verdict, f.Summary, want)
 		}

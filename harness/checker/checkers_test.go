@@ -133,11 +133,11 @@ func TestEveryBugIsCaught(t *testing.T) {
 		{checkertest.NoContext, Sanity(), causality.FalseSibling, runs / 2},
 		{checkertest.LastWins, LostWrites(), replica.LostWrite, runs / 2},
 		{checkertest.LastWins, Elements(), datatype.LostElement, runs / 2},
-		{checkertest.Forgets, LostWrites(), replica.LostWrite, runs / 2},
-		{checkertest.Forgets, Elements(), datatype.LostElement, runs / 2},
+		{checkertest.DropsWrites, LostWrites(), replica.LostWrite, runs / 2},
+		{checkertest.DropsWrites, Elements(), datatype.LostElement, runs / 2},
 		{checkertest.BlindReplace, LostWrites(), replica.LostWrite, runs / 2},
 		{checkertest.NoAntiEntropy, Convergence(), finalstate.DivergentKind, runs / 2},
-		{checkertest.Reaps, LostWrites(), replica.Resurrected, 3},
+		{checkertest.CollectsTombstonesEarly, LostWrites(), replica.Resurrected, 3},
 	} {
 		t.Run(string(c.bug)+"/"+c.kind, func(t *testing.T) {
 			caught := 0
@@ -170,7 +170,7 @@ func TestEveryBugIsCaught(t *testing.T) {
 // The anomaly counts of a history equal the sum of the counts of its single-key histories.
 func TestKeysAreCheckedIndependently(t *testing.T) {
 	for seed := range uint64(10) {
-		for _, b := range []checkertest.Bug{checkertest.NoPruning, checkertest.Forgets, checkertest.NoAntiEntropy} {
+		for _, b := range []checkertest.Bug{checkertest.NoPruning, checkertest.DropsWrites, checkertest.NoAntiEntropy} {
 			h := checkertest.Simulate(seed, b)
 			for _, c := range []harness.Checker{Sanity(), Convergence(), LostWrites(), Elements()} {
 				sum := make(map[string]int)

@@ -26,20 +26,20 @@ var Modes = []Mode{WriteBack, Strict, Weak, Sloppy, LWW}
 // Claims are the guarantees that a workload checks for a store in a mode. The zero Claims are those
 // of sloppy quorums, which a Dynamo-style store gives under any request options.
 type Claims struct {
-	Mode     Mode
-	Sessions bool // clients retry a read until it includes all that they have seen
-	Repeats  bool // clients retry a put whose outcome is unknown
-	// Uncompared is set if nodes run no anti-entropy. A write whose coordinator failed midway, or
-	// whose hint was lost with a disk, may then stay on only some replicas, because no node knows
-	// which ones lack it.
-	Uncompared bool
-	// Collects is set if the store garbage-collects tombstones. A delete that has reached all
-	// replicas may then leave no trace.
-	Collects bool
-	// Doubles is set if the store may apply an indeterminate write twice. A read may then return
-	// that write twice, or return it together with its successor, which replaced only one of the
-	// two copies.
-	Doubles bool
+	Mode        Mode
+	Sessions    bool // clients retry a read until it includes all that they have seen
+	RetriesPuts bool // clients retry a put whose outcome is unknown
+	// NoAntiEntropy is set if nodes run no anti-entropy. A write whose coordinator failed midway,
+	// or whose hint was lost with a disk, may then stay on only some replicas, because no node
+	// knows which ones lack it.
+	NoAntiEntropy bool
+	// CollectsTombstones is set if the store garbage-collects tombstones. A delete that has reached
+	// all replicas may then leave no trace.
+	CollectsTombstones bool
+	// MayApplyTwice is set if the store may apply an indeterminate write twice. A read may then
+	// return that write twice, or return it together with its successor, which replaced only one of
+	// the two copies.
+	MayApplyTwice bool
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
 	// NeverRepairs is set if replicas may stay different for good.
@@ -63,9 +63,9 @@ func ClaimsOf(read harness.ReadOptions, write harness.WriteOptions, copies int) 
 	return Claims{Mode: Strict}
 }
 
-// Promise reports whether an anomaly of this kind violates the claims. Other kinds are allowed, and
+// Forbids reports whether an anomaly of this kind violates the claims. Other kinds are allowed, and
 // only measured. A kind that is not in the table is always a violation.
-func (c Claims) Promise(kind string) bool {
+func (c Claims) Forbids(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
 	}
@@ -78,7 +78,7 @@ func (c Claims) Promise(kind string) bool {
 		for _, k := range g.kinds {
 			if k == kind {
 				return c.forbidsAllAnomalies ||
-					!(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
+					!(c.RetriesPuts && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
 			}
 		}
 	}
@@ -107,7 +107,8 @@ var _ termsAware = (*index.Checker)(nil)
 
 func (c Claims) terms() finding.Terms {
 	return finding.Terms{
-		Promised: c.Promise, Uncompared: c.Uncompared, Collects: c.Collects, Doubles: c.Doubles,
-		ThroughNodes: c.ThroughNodes,
+		Forbids: c.Forbids, NoAntiEntropy: c.NoAntiEntropy, CollectsTombstones: c.CollectsTombstones,
+		MayApplyTwice: c.MayApplyTwice,
+		ThroughNodes:  c.ThroughNodes,
 	}
 }

@@ -148,9 +148,9 @@ func TestLitmusScripts(t *testing.T) {
 				if d.HasArg("mode") {
 					d.ScanArgs(t, "mode", (*string)(&claims.Mode))
 				}
-				claims.Sessions, claims.forbidsAllAnomalies, claims.Collects = d.HasArg("clients-retry"),
+				claims.Sessions, claims.forbidsAllAnomalies, claims.CollectsTombstones = d.HasArg("clients-retry"),
 					d.HasArg("told"), d.HasArg("collects")
-				claims.Uncompared, claims.Doubles = d.HasArg("uncompared"), d.HasArg("doubles")
+				claims.NoAntiEntropy, claims.MayApplyTwice = d.HasArg("uncompared"), d.HasArg("doubles")
 				claims.ThroughNodes = d.HasArg("through-nodes")
 				for _, arg := range d.CmdArgs {
 					if slices.Contains(scriptOptions, arg.Key) {
@@ -158,14 +158,14 @@ func TestLitmusScripts(t *testing.T) {
 					}
 					c := Under(claims, checkerNamed(t, arg.Key))[0]
 					if b, ok := c.(harness.PlanAware); ok && d.HasArg("asked") {
-						c = b.Brief(planFromArgs(t, d))
+						c = b.WithPlan(planFromArgs(t, d))
 					}
 					writeFinding(&out, c.Check(t.Context(), h), d.HasArg("figures"))
 				}
 			case "events":
 				for _, e := range []harness.Event{
 					event.Hinted(), event.SiblingsMerged(), event.MinorityAck(),
-					event.Repaired(), event.StaleRead(), event.Branched(), event.Forwarded(),
+					event.Repaired(), event.StaleRead(), event.SiblingsRead(), event.Forwarded(),
 					event.TombstoneCollected(), event.WrittenAfterCollection(),
 				} {
 					fmt.Fprintf(&out, "%-40s %d\n", e.Name, e.Count(h))
@@ -181,7 +181,7 @@ func TestLitmusScripts(t *testing.T) {
 // planFromArgs builds a plan with nodes n1 to n5 from a script's arguments: asked=2 sets R and W,
 // strict selects strict quorums, and world names the backend.
 func planFromArgs(t *testing.T, d *datadriven.TestData) harness.Plan {
-	p := harness.Plan{World: "sim"}
+	p := harness.Plan{Backend: "sim"}
 	for i := range 5 {
 		p.Nodes = append(p.Nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 	}
@@ -190,7 +190,7 @@ func planFromArgs(t *testing.T, d *datadriven.TestData) harness.Plan {
 	p.Read.Strict, p.Write.Strict = d.HasArg("strict"), d.HasArg("strict")
 	p.Store.Routed = d.HasArg("routed")
 	if d.HasArg("world") {
-		d.ScanArgs(t, "world", &p.World)
+		d.ScanArgs(t, "world", &p.Backend)
 	}
 	return p
 }

@@ -16,10 +16,10 @@ var (
 	_ optional.Wrapper     = lostDiskExemptChecker{}
 )
 
-// Outliving wraps a checker of responses so that it skips keys for which all replicas of an
-// acknowledged write were lost with their disks. Reads cannot return such a write, and no store
-// guarantees to survive that.
-func Outliving(c harness.Checker) harness.Checker {
+// ExceptKeysOnLostDisks wraps a checker of responses so that it skips keys for which all replicas
+// of an acknowledged write were lost with their disks. Reads cannot return such a write, and no
+// store guarantees to survive that.
+func ExceptKeysOnLostDisks(c harness.Checker) harness.Checker {
 	if f, ok := c.(filteredChecker); ok { // decide by the wrapped checker's keys whether any read remains
 		f.Checker = lostDiskExemptChecker{f.Checker}
 		return f
@@ -65,7 +65,7 @@ func keysGoneWithDisks(ctx context.Context, h *batch.History) (map[string]bool, 
 
 		for _, k := range x.Keys {
 			for i := range k.Writes {
-				if k.Writes[i].Acked() && k.GoneWithDisks(&k.Writes[i]) {
+				if k.Writes[i].Acked() && k.IsLostWithDisks(&k.Writes[i]) {
 					gone[strings.Clone(k.Name)] = true
 				}
 			}
@@ -74,8 +74,8 @@ func keysGoneWithDisks(ctx context.Context, h *batch.History) (map[string]bool, 
 	return gone, nil
 }
 
-// Alone returns a copy of the checker that builds its own index; see [index.Share].
-func (o lostDiskExemptChecker) Alone() harness.Checker {
+// WithOwnIndex returns a copy of the checker that builds its own index; see [index.Share].
+func (o lostDiskExemptChecker) WithOwnIndex() harness.Checker {
 	return lostDiskExemptChecker{withOwnIndex(o.Checker)}
 }
 

@@ -116,7 +116,7 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a node's derived data matches its records, and no record is damaged or forgotten", checker: "audits",
 		kinds: []string{
-			invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.Amnesia,
+			invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.ForgottenEvents,
 			invariantkind.TombstoneLeft,
 		}, modes: allModes,
 		note: "as far as the store can audit itself",
@@ -131,7 +131,7 @@ var guaranteeTable = []guarantee{
 		property: "every partition has N distinct owners, nodes of equal capacity own equal " +
 			"shares, and all nodes agree on the layout and on who has left", checker: "audits",
 		kinds: []string{
-			invariantkind.TwiceOwner, invariantkind.UnevenShares, invariantkind.OtherLayout,
+			invariantkind.DuplicateOwner, invariantkind.UnevenShares, invariantkind.OtherLayout,
 			invariantkind.ForgottenMember, invariantkind.ReturnedMember,
 		}, modes: allModes,
 		note: "after the last membership change",
@@ -141,8 +141,8 @@ var guaranteeTable = []guarantee{
 			"faults are healed, stops calling unresponsive peers, and throttles background work " +
 			"that delays requests", checker: "audits",
 		kinds: []string{
-			invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.Starved, invariantkind.StuckHints,
-			invariantkind.AstrayHints, invariantkind.Unchecked,
+			invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.NotThrottled, invariantkind.StuckHints,
+			invariantkind.HintsDroppedEarly, invariantkind.TreesUnchecked,
 		}, modes: allModes,
 		note: "by the node's own counters since its last start; calls and pending hints are " +
 			"counted only in simulation, where a busy machine cannot delay a node",
@@ -155,7 +155,7 @@ var guaranteeTable = []guarantee{
 	{
 		property: "each node keeps its data, follows the protocol, and does no unnecessary work",
 		checker:  "audits", modes: allModes,
-		kinds: []string{invariantkind.LostCopy, invariantkind.Neglected, invariantkind.Needless},
+		kinds: []string{invariantkind.LostCopy, invariantkind.SkippedStep, invariantkind.NeedlessAction},
 		note:  "in simulation, where a monitor sees all disks and calls",
 	},
 	{
@@ -177,7 +177,7 @@ var guaranteeTable = []guarantee{
 	{
 		property: "no valid request is rejected as invalid, and stored data can be read",
 		checker:  "availability",
-		kinds:    []string{availability.Blamed}, modes: allModes,
+		kinds:    []string{availability.WronglyRejected}, modes: allModes,
 		note: "until the first disk fault, and only if clients do not mix up contexts",
 	},
 	{
@@ -189,7 +189,7 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a strict request is acknowledged only if enough owners are reachable",
 		checker:  "availability",
-		kinds:    []string{availability.AckedShort}, modes: allModes,
+		kinds:    []string{availability.AckedWithoutQuorum}, modes: allModes,
 		note: "if membership does not change",
 	},
 	{

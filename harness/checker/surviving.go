@@ -12,10 +12,10 @@ import (
 
 var _ optional.Wrapper = diskLossChecker{}
 
-// Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
-// write can survive. Use it when responses do not name the nodes that stored a write. With W = 2, a
-// write survives the loss of one disk.
-func Surviving(c harness.Checker) harness.Checker { return diskLossChecker{c} }
+// ExceptAfterDiskLoss wraps a checker so that its anomalies are only measured if more disks were
+// lost than a write can survive. Use it when responses do not name the nodes that stored a write.
+// With W = 2, a write survives the loss of one disk.
+func ExceptAfterDiskLoss(c harness.Checker) harness.Checker { return diskLossChecker{c} }
 
 type diskLossChecker struct{ harness.Checker }
 

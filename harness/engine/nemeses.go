@@ -67,7 +67,7 @@ func composeWithKindTiming(
 		for _, k := range kinds {
 			parts = append(parts, newNemesis(k, nil))
 		}
-		return nemesis.Possible(parts...), nil
+		return nemesis.ComposeSupported(parts...), nil
 	}
 
 	seen := make(map[string]bool)
@@ -135,7 +135,7 @@ func ListsFaultKind(list, kind string) bool {
 // store has noticed it. A short time to notice matters only to a claim of availability. Times that
 // the test gives come first.
 func (t Test) faultTiming(terms harness.Terms) schedule.Timing {
-	timing, notice := schedule.Timing{Gaps: t.Gaps}, terms.Pace.Notice
+	timing, notice := schedule.Timing{Gaps: t.Gaps}, terms.TimeLimits.Notice
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
 	if notice >= shortestFault || notice > 0 && claim.RequiresService() {
 		timing.FaultMin, timing.FaultMax = notice+3*time.Second, notice+6*time.Second
@@ -179,7 +179,7 @@ func extendedLoadTime(t Test, chosen bool, store string, notice time.Duration) (
 		return t.Time, nil
 	case !chosen:
 		return 2 * least, nil
-	case t.Pace.Notice == 0:
+	case t.TimeLimits.Notice == 0:
 		return least, nil
 	}
 	return t.Time, Invalidf("time %v: %s notices a fault after up to %v, so a run takes %v "+

@@ -27,13 +27,13 @@ func (t Test) RunsFaultKindsInSequence() bool {
 // file.
 func (t Test) faultTurnPlanner(terms harness.Terms, events map[string]string) nemesis.Turns {
 	turns := nemesis.Turns{
-		Pace:    terms.Pace,
-		Given:   t.faultTiming(harness.Terms{}),
-		Windows: t.Overlap == OverlapWindows,
-		Events:  slices.Sorted(maps.Keys(events)),
-		Outage:  uptime.MinFaultTimeForOutage(terms.Pace),
-		Nodes:   t.Nodes,
-		Changes: t.MayHaveEffect(harness.ChangesMembers),
+		TimeLimits:     terms.TimeLimits,
+		TimingOverride: t.faultTiming(harness.Terms{}),
+		Windows:        t.Overlap == OverlapWindows,
+		Events:         slices.Sorted(maps.Keys(events)),
+		Outage:         uptime.MinFaultTimeForOutage(terms.TimeLimits),
+		Nodes:          t.Nodes,
+		Changes:        t.MayHaveEffect(harness.ChangesMembers),
 	}
 
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
@@ -46,7 +46,7 @@ func (t Test) faultTurnPlanner(terms harness.Terms, events map[string]string) ne
 // LoadTimeForFaultTurns returns the length of a load in which each of the test's kinds has a full
 // turn.
 func (t Test) LoadTimeForFaultTurns(pace harness.TimeLimits, events map[string]string) time.Duration {
-	full, _ := t.fullAndMinLoadTimes(harness.Terms{Pace: pace, Availability: t.Availability}, events)
+	full, _ := t.fullAndMinLoadTimes(harness.Terms{TimeLimits: pace, Availability: t.Availability}, events)
 	return full
 }
 

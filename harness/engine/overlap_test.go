@@ -25,7 +25,7 @@ func TestPausesAndPartitionsLastLongEnoughToShowAnOutage(t *testing.T) {
 		{"", "pause,partition", 0, nil},
 	} {
 		test := Test{Nemesis: c.nemesis, Overlap: OverlapNone, Nodes: 5, FaultTime: c.faultTime}
-		terms := harness.Terms{Pace: pace, Availability: c.claim}
+		terms := harness.Terms{TimeLimits: pace, Availability: c.claim}
 		_, least := test.fullAndMinLoadTimes(terms, nil)
 		n, err := test.buildNemesis(terms, nil, nil)
 		if err != nil || (least > 0) != (c.want != nil) {

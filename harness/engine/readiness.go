@@ -79,7 +79,7 @@ func (w *readinessWaiter) isSetupWrong(e *NotReady) bool {
 	w.mayBeMissingKey = errors.Is(e, storeerror.ErrMayBeMissingKey)
 	w.mismatches.observe(e.Node, storeerror.IsMismatch(e))
 	w.missingPeers.observe(e.Node, storeerror.IsLackOfPeers(e.Error()))
-	if w.lastingErrors.observe(e.Node, true); !storeerror.IsLasting(e) {
+	if w.lastingErrors.observe(e.Node, true); !storeerror.IsMarkedPermanent(e) {
 		w.lastingErrors = recurringError{}
 	}
 
@@ -101,7 +101,7 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 		w.nextNoteAt = now.Add(firstNoteAfter)
 	}
 
-	var b *bridge.Broken
+	var b *bridge.ProtocolError
 	switch {
 	case !errors.As(e, &b) || errors.Is(e, context.DeadlineExceeded):
 		w.protocolErrorsSince = time.Time{}

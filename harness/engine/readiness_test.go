@@ -17,8 +17,8 @@ import (
 )
 
 func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
-	died := &bridge.Broken{Rule: bridge.Stays, Problem: "the client ended"}
-	refused, lasting := errors.New("connection refused"), storeerror.MarkLasting(errors.New("EOF"))
+	died := &bridge.ProtocolError{Rule: bridge.RuleRunsUntilEOF, Problem: "the client ended"}
+	refused, lasting := errors.New("connection refused"), storeerror.MarkPermanent(errors.New("EOF"))
 	for _, c := range []struct {
 		name string
 		says func(time.Duration) error

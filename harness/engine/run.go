@@ -69,7 +69,7 @@ type Run struct {
 	monitor *monitor.Options // for real nodes
 }
 
-// restMax is the longest [harness.Workload.Rest] for which the default load is prolonged.
+// restMax is the longest [harness.Workload.KeyIdleTime] for which the default load is prolonged.
 const restMax = 5 * time.Minute
 
 // PrepareRun checks a test and derives its run. It starts no node. All problems are reported at
@@ -109,7 +109,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		}
 	}
 
-	faults, pace := env.Faults, w.Terms.Pace
+	faults, pace := env.Faults, w.Terms.TimeLimits
 	events := info.CrashRules.Events
 	if env.ExternalCluster != nil { // their logs cannot be followed
 		events = nil
@@ -122,8 +122,8 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	if chosenTime == 0 {
 		t.Time = max(t.Time, full)
 	}
-	if chosenTime == 0 && w.Rest <= restMax {
-		t.Time = max(t.Time, 2*w.Rest)
+	if chosenTime == 0 && w.KeyIdleTime <= restMax {
+		t.Time = max(t.Time, 2*w.KeyIdleTime)
 	}
 
 	var scheduleErr error
@@ -162,7 +162,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 			t.Time, chosenTime, info.Name, pace.Notice)
 	}
 
-	if w.Rest > t.Time && pace.Tombstones > 0 {
+	if w.KeyIdleTime > t.Time && pace.Tombstones > 0 {
 		r.Notef("in a load of %v few keys or none outlive their tombstones (%v): "+
 			"shorten their lifetime in the store, or raise --time", t.Time, pace.Tombstones)
 	}
@@ -281,8 +281,8 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 	waiter.loginSettings = r.Env.Store.Info().LoginSettings
 	waiter.startedNodes = r.Env.ExternalCluster == nil
 	waiter.checksClient = session.ChecksClient
-	waiter.startupStated = session.Terms.Pace.Startup != runner.DefaultStartup
-	waiter.startupRaised = session.Terms.Pace.Startup > runner.DefaultStartup
+	waiter.startupStated = session.Terms.TimeLimits.Startup != runner.DefaultStartup
+	waiter.startupRaised = session.Terms.TimeLimits.Startup > runner.DefaultStartup
 	if r.CreateSchema != nil {
 		waiter.runSetup = func() error {
 			ctx, cancel := context.WithTimeout(running, o.StartLimit)

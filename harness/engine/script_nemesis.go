@@ -52,7 +52,7 @@ func newOnDemandNemesis(t Test, listed harness.Nemesis, triesPower bool) *onDema
 
 func (n *onDemandNemesis) Name() string { return n.listed.Name() }
 
-func (n *onDemandNemesis) Meet(t harness.Target) { n.target = t }
+func (n *onDemandNemesis) SetTarget(t harness.Target) { n.target = t }
 
 // Check prepares a cluster that has not been started.
 func (n *onDemandNemesis) Check(c harness.Cluster) error {
@@ -65,7 +65,7 @@ func (n *onDemandNemesis) Check(c harness.Cluster) error {
 
 func (n *onDemandNemesis) checkOn(c harness.Cluster, part harness.Nemesis) error {
 	if aware, ok := part.(harness.TargetAware); ok {
-		aware.Meet(n.target)
+		aware.SetTarget(n.target)
 	}
 	return part.Check(c)
 }

@@ -67,8 +67,8 @@ type Test struct {
 	// set once a run has started its own nodes, so that a replay puts each key on the same ones
 	Placement Placement `json:"placement,omitempty"`
 	// of the load; default 30s, or more for a store that notices faults late
-	Time time.Duration      `json:"time,omitempty"`
-	Pace harness.TimeLimits `json:"pace,omitzero"` // overrides the store's times
+	Time       time.Duration      `json:"time,omitempty"`
+	TimeLimits harness.TimeLimits `json:"pace,omitzero"` // overrides the store's times
 
 	Crashes crash.Rules `json:"crashes,omitzero"` // in addition to the store's
 	// how much of each node's data a failed run keeps; default [DefaultKeepData]
@@ -135,7 +135,7 @@ func (t Test) validate(s StoreInfo, running int) error {
 	p.Require(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
 	p.Require(t.Nodes >= max(1, s.NodesMin), "--nodes %d: the store needs at least %d", t.Nodes, max(1, s.NodesMin))
 	p.Require(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
-	for _, f := range TimeLimitFlags(&t.Pace) {
+	for _, f := range TimeLimitFlags(&t.TimeLimits) {
 		p.Require(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
 

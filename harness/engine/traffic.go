@@ -39,7 +39,7 @@ func (t Test) checkTrafficFlags(w harness.Workload) error {
 	need(harness.AdjustWrites, t.Writes != 0)
 	need(harness.AdjustKeys, t.Keys != 0)
 	need(harness.AdjustValueSize, t.ValueSize != "")
-	p.Require(!t.UnusualKeys || w.Terms.Promise != "", "--unusual-keys is for third-party stores")
+	p.Require(!t.UnusualKeys || w.Terms.Model != "", "--unusual-keys is for third-party stores")
 	return p.Err()
 }
 

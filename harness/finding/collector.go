@@ -15,12 +15,12 @@ const ExamplesMax = 3
 // A Collector counts anomalies by kind and keeps the best examples of each. Only those
 // get an explanation, since a broken store may yield thousands.
 type Collector struct {
-	Mute   bool           // only count, and keep no examples
-	Counts map[string]int // by kind
+	CountsOnly bool           // only count, and keep no examples
+	Counts     map[string]int // by kind
 
 	kinds []string // most severe first
 	terms Terms
-	cases int // see [Collector.Among]
+	cases int // see [Collector.WithCases]
 	empty bool
 	best  map[string][]anomalyExample
 	first map[string]anomalyExample // see [Collector.AddAt]
@@ -50,7 +50,7 @@ func (c *Collector) Add(kind string, rank int, explain func() harness.Anomaly) {
 // always an example, because it rules out the most faults as its cause.
 func (c *Collector) AddAt(kind string, rank, line int, explain func() harness.Anomaly) {
 	c.Counts[kind]++
-	if c.Mute || !c.terms.isViolation(kind) { // an example keeps its lines in memory
+	if c.CountsOnly || !c.terms.isViolation(kind) { // an example keeps its lines in memory
 		return
 	}
 	e := anomalyExample{rank, line, explain}
@@ -62,9 +62,9 @@ func (c *Collector) AddAt(kind string, rank, line int, explain func() harness.An
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
 }
 
-// Among returns the collector after noting how many cases could have violated the guarantee.
+// WithCases returns the collector after noting how many cases could have violated the guarantee.
 // Without any, a valid finding is unchecked.
-func (c *Collector) Among(cases int) *Collector {
+func (c *Collector) WithCases(cases int) *Collector {
 	c.cases, c.empty = cases, cases == 0
 	return c
 }
@@ -84,7 +84,7 @@ func (c *Collector) Total() int {
 func (c *Collector) anomalies() []harness.Anomaly {
 	var out []harness.Anomaly
 	for _, kind := range c.kinds {
-		if c.Mute || !c.terms.isViolation(kind) {
+		if c.CountsOnly || !c.terms.isViolation(kind) {
 			continue
 		}
 		best, first := c.best[kind], c.first[kind]

@@ -46,7 +46,7 @@ func (j Job) attachCluster(ctx context.Context, s target.Store) (c harness.Clust
 	case j.NodesAt != "":
 		c, err = parseNodeAddresses(j.NodesAt)
 	default:
-		return j.There, nil
+		return j.ExternalNodes, nil
 	}
 	if err != nil && !errors.Is(err, docker.ErrNoEngine) {
 		err = engine.Invalidf("%w", err)

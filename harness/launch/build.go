@@ -29,7 +29,7 @@ func BuildStore(ctx context.Context, j Job) (_ target.Store, image string, err e
 	}
 
 	p := preparedJob{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: j.Note}}, store: store}
-	if store.Pods.Trial != nil {
+	if store.Pods.TrialStart != nil {
 		if p, err = j.resolveAfterTrialStart(ctx); err != nil {
 			return store, "", err
 		}

@@ -47,7 +47,7 @@ func WithClient(
 		}
 		claims := rules.Claims{
 			Listings: p.Session.Terms.Listings, TTLGranularity: p.Session.Terms.TTLGranularity,
-			Cluster: c, Known: &known, Settle: p.Session.Terms.Pace.Settle,
+			Cluster: c, Known: &known, Settle: p.Session.Terms.TimeLimits.Settle,
 		}
 		options := bridge.Options{Mask: p.Session.Mask}
 		if thirdparty.IsProgram(p.store.Protocol) {
@@ -57,7 +57,7 @@ func WithClient(
 			if described, ok := p.store.Protocol.(thirdparty.DescribedProtocol); ok {
 				claims.BuiltIn.Described, claims.BuiltIn.Warnings = true, described.Warnings()
 			}
-			claims.DiscardsSiblings = p.Session.Terms.Promise.Base() != harness.SiblingsKept
+			claims.DiscardsSiblings = p.Session.Terms.Model.Base() != harness.SiblingsKept
 		}
 		clientErr = try(ctx, options, hello, claims)
 		return errInspected

@@ -25,15 +25,17 @@ const simTiesRoundingUnit = 2 * time.Millisecond
 
 // Simulated reports whether the named cluster or backend is a simulation.
 func Simulated(cluster string) bool {
-	return cluster == sim.World || cluster == sim.WorldGRPC || cluster == sim.WorldTies
+	return cluster == sim.Backend || cluster == sim.BackendGRPC || cluster == sim.BackendTies
 }
 
 // IsDeterministic reports whether a seed always gives the same history on the named cluster.
-func IsDeterministic(cluster string) bool { return cluster == sim.World || cluster == sim.WorldGRPC }
+func IsDeterministic(cluster string) bool {
+	return cluster == sim.Backend || cluster == sim.BackendGRPC
+}
 
 // Clusters lists the names that a test's cluster may have.
 func Clusters() []string {
-	return []string{"docker", sim.World, sim.WorldGRPC, sim.WorldTies, KubernetesCluster}
+	return []string{"docker", sim.Backend, sim.BackendGRPC, sim.BackendTies, KubernetesCluster}
 }
 
 // checkStartable returns nil if a run can start the store on the job's kind of cluster.
@@ -129,19 +131,19 @@ func (p preparedJob) newDockerCluster(ctx context.Context) (harness.Cluster, err
 // simulation, so that the checkers' time budgets are in real time.
 func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 	k, o := p.Test, p.Options
-	if k.Image != "" || k.Overlay != "" && !p.job.Built || p.job.Keep {
+	if k.Image != "" || k.Overlay != "" && !p.job.BuiltWithOverlay || p.job.Keep {
 		return engine.NotStartedResult(
 			engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
 	}
 
-	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
-	if k.Cluster == sim.WorldTies {
-		tier.Wire.Round = simTiesRoundingUnit
+	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.BackendGRPC}
+	if k.Cluster == sim.BackendTies {
+		tier.Wire.RoundArrivalsTo = simTiesRoundingUnit
 	}
 
 	fresh, reached := reference.Simulate(tier, o.Workload.Store)
 	o.Target, o.Started = reached, time.Now()
-	rec, err := sim.Play(ctx, fresh, o)
+	rec, err := sim.Run(ctx, fresh, o)
 	if rec == nil {
 		return engine.NotStartedResult(err)
 	}

@@ -25,7 +25,7 @@ func ProgramPathFrom(name, dir string) string {
 // CommandLine returns the command line that repeats a run from the same working directory. A run
 // that a program built from Go values has none.
 func (j Job) CommandLine() string {
-	if j.Store != nil || j.There != nil {
+	if j.Store != nil || j.ExternalNodes != nil {
 		return ""
 	}
 

@@ -49,7 +49,7 @@ func (j Job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 	case j.Image+j.UpgradeFrom+version != "":
 		return s, errors.New("the compose file decides on images: leave out --image, --upgrade-from " +
 			"and the version of --target")
-	case j.Store == nil || chooses || j.Port != 0 || len(j.Compose) > 0 || s.Pods.Trial != nil:
+	case j.Store == nil || chooses || j.Port != 0 || len(j.Compose) > 0 || s.Pods.TrialStart != nil:
 		s, err = s.WithCompose(target.Compose{
 			Files: j.composeFiles(), Services: j.Services, Without: j.Without, Port: j.Port,
 			Data: j.Data,
@@ -57,7 +57,7 @@ func (j Job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 	}
 
 	switch {
-	case err != nil || s.Pods.Trial != nil: // the number of nodes is not known yet
+	case err != nil || s.Pods.TrialStart != nil: // the number of nodes is not known yet
 	case j.Nodes != 0 && j.Nodes != s.Nodes:
 		err = fmt.Errorf("the compose file has %d nodes: leave out --nodes", s.Nodes)
 	case singleNode && s.Nodes > 1 && j.Model == "":
@@ -70,7 +70,7 @@ func (j Job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 // needsComposeTrialStart reports whether the store's nodes are not known until its compose file has
 // been started.
 func (j Job) needsComposeTrialStart(s target.Store) bool {
-	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.Trial != nil
+	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.TrialStart != nil
 }
 
 // resolveAfterTrialStart is [Job.resolve], after a trial start of a compose file that needs one.
@@ -89,7 +89,7 @@ func (j Job) resolveAfterTrialStart(ctx context.Context) (preparedJob, error) {
 		return p, err
 	}
 
-	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
+	err = p.store.Pods.TrialStart(ctx, p.Session, func(o *docker.Options) {
 		o.Run, o.Logger, o.Project.Note = runname.Unique(), j.Logger, p.printMaskedNote
 	})
 	if err != nil {

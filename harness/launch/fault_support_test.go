@@ -155,7 +155,7 @@ func supportTable(t *testing.T) string {
 		usual := notes{inSimulation: k.Simulated, inOurContainers: k.Containers}
 		for i, c := range clusters {
 			switch {
-			case k.Able(c):
+			case k.IsSupportedBy(c):
 				cells = append(cells, cmp.Or(r.notes[i], usual[i], "yes"))
 			case cmp.Or(r.notes[i], no) != no:
 				t.Errorf("%s: the note %q is for a %T, which lacks the capability", cells[0], r.notes[i], c)
@@ -163,7 +163,7 @@ func supportTable(t *testing.T) string {
 				cells = append(cells, no)
 			}
 		}
-		fmt.Fprintf(&b, "| %s | %s |\n", strings.Join(cells, " | "), cmp.Or(r.proof, k.Proof))
+		fmt.Fprintf(&b, "| %s | %s |\n", strings.Join(cells, " | "), cmp.Or(r.proof, k.Verification))
 	}
 	return b.String()
 }

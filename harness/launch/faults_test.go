@@ -55,7 +55,7 @@ func faultTables(t *testing.T) string {
 	var names strings.Builder
 	for _, k := range nemesis.Kinds() {
 		for _, f := range k.Faults {
-			if isForReferenceStore(k.Name, f.Doc, f.Asked) {
+			if isForReferenceStore(k.Name, f.Doc, f.OptIn) {
 				fmt.Fprintf(&names, "| `%s=%s` | %s |\n", k.Name, f.Name, f.Doc)
 			}
 		}
@@ -82,7 +82,7 @@ func TestManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {
 	for _, k := range nemesis.Kinds() {
 		for _, f := range k.Faults {
 			name := "`" + k.Name + "=" + f.Name + "`"
-			if !isForReferenceStore(k.Name, f.Doc, f.Asked) && !slices.Contains(roleFaults, f.Name) &&
+			if !isForReferenceStore(k.Name, f.Doc, f.OptIn) && !slices.Contains(roleFaults, f.Name) &&
 				!strings.Contains(string(text), name) {
 				t.Errorf("%s does not explain %s", page, name)
 			}

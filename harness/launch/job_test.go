@@ -28,7 +28,7 @@ func run(ctx context.Context, k suite.Config, h launch.Hooks) (harness.Result, e
 // runOn runs a test on the store and the nodes of env.
 func runOn(ctx context.Context, env launch.Env, k suite.Config) (harness.Result, error) {
 	j := jobOf(k)
-	j.Store, j.There = env.Store, env.There
+	j.Store, j.ExternalNodes = env.Store, env.ExternalNodes
 	return launch.Run(ctx, j)
 }
 

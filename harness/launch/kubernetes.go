@@ -96,7 +96,7 @@ func (j Job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 			o.Store.Nodes = p.Test.Nodes
 		}
 		return o, err
-	case !j.attachesToPods() || j.Store != nil || j.There != nil:
+	case !j.attachesToPods() || j.Store != nil || j.ExternalNodes != nil:
 		return refuse("--cluster k8s starts only cartwheel's own store: " +
 			"deploy another one, and use --attach k8s:NAMESPACE/statefulset/NAME")
 	case j.Overlay != "" || j.NodesAt != "" || Simulated(j.Cluster):

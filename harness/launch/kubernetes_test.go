@@ -46,7 +46,8 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		}
 	}
 
-	if _, err := run(t.Context(), suite.Config{Cluster: "k8s"}, launch.Hooks{}); !errors.Is(err, launch.ErrNoKubernetes) {
+	_, err = run(t.Context(), suite.Config{Cluster: "k8s"}, launch.Hooks{})
+	if !errors.Is(err, launch.ErrNoKubernetes) {
 		t.Errorf("without Kubernetes: got %v", err)
 	}
 }

@@ -38,7 +38,7 @@ func TestOnlyRunsThatASimulationCanRepeatAreShrunkInIt(t *testing.T) {
 		{harness.Plan{Nemesis: "kill=one+delete"}, false},
 		{harness.Plan{Nemesis: "./fault.sh"}, false},
 		{harness.Plan{Nemesis: "kill", Schedule: faults(harness.Fault{Kind: "kill", Upgrade: true})}, false},
-		{harness.Plan{Nemesis: "kill", Terms: harness.Terms{Promise: harness.EventuallyOne}}, false},
+		{harness.Plan{Nemesis: "kill", Terms: harness.Terms{Model: harness.EventuallyOne}}, false},
 	} {
 		if got := launch.CanSimulate(c.plan); got != c.want {
 			t.Errorf("%+v: simulated %t, want %t", c.plan, got, c.want)

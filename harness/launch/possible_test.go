@@ -59,7 +59,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 // is the leader.
 func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 	n, nodes := &nemesis.Packet{Names: []string{"flaky"}}, fake.New(5).Nodes()
-	n.Meet(newWriteLosingStore().Store.Connect(engine.Session{}))
+	n.SetTarget(newWriteLosingStore().Store.Connect(engine.Session{}))
 	plan := n.Plan(rand.New(rand.NewPCG(1, 2)), nodes, time.Minute)
 	for _, f := range plan {
 		for _, leader := range nodes {

@@ -102,7 +102,7 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	command = rewriteCommandLine(command, func(words []string) []string {
 		return secrets.Command("workload", words)
 	})
-	program, err := readWorkloadGreeting(ctx, command, dir, secrets, cmp.Or(p.Terms.Promise, harness.EventuallyOne))
+	program, err := readWorkloadGreeting(ctx, command, dir, secrets, cmp.Or(p.Terms.Model, harness.EventuallyOne))
 	if err != nil {
 		return w, err
 	}

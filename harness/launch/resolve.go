@@ -128,7 +128,7 @@ func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
 }
 
 func (j Job) hasExternalNodes() bool {
-	return len(j.Attach) > 0 || j.NodesAt != "" || j.SSH != "" || j.There != nil
+	return len(j.Attach) > 0 || j.NodesAt != "" || j.SSH != "" || j.ExternalNodes != nil
 }
 
 // usesReferenceStore reports whether the job's flags choose the reference store.

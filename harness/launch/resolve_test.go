@@ -43,7 +43,8 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 
 	j.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
 	store, cluster := connect()
-	if reason, err := store.(harness.Quiescer).Quiet(t.Context(), cluster, nil); reason != "n2: busy" || err != nil {
+	if reason, err := store.(harness.Quiescer).PendingWork(t.Context(), cluster, nil); reason != "n2: busy" ||
+		err != nil {
 		t.Errorf("got %q, %v; want \"n2: busy\"", reason, err)
 	}
 }

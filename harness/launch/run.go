@@ -25,17 +25,18 @@ type Job struct {
 // Env holds the parts of a run that an [engine.Test] cannot store. All are optional.
 type Env struct {
 	Hooks
-	Store      *target.Store   // replaces the test's target
-	There      harness.Cluster // nodes that the calling program runs
-	Pods       harness.Cluster // the nodes that [Kubernetes] has provided
-	Kubernetes Kubernetes      // without it, a run cannot use Kubernetes
-	Faults     []harness.Fault // if not nil, they replace the test's own
+	Store         *target.Store   // replaces the test's target
+	ExternalNodes harness.Cluster // nodes that the calling program runs
+	Pods          harness.Cluster // the nodes that [Kubernetes] has provided
+	Kubernetes    Kubernetes      // without it, a run cannot use Kubernetes
+	Faults        []harness.Fault // if not nil, they replace the test's own
 
-	Results string // folder for results; empty: nothing is written
-	Keep    bool   // leave the cluster running
-	Built   bool   // this program was built with the test's overlay, which a simulation needs
-	Program string // how this program is called, for [Job.CommandLine]
-	// RepeatIn returns the command that repeats a run from its folder, in place of [Job.CommandLine].
+	Results          string // folder for results; empty: nothing is written
+	Keep             bool   // leave the cluster running
+	BuiltWithOverlay bool   // this program was built with the test's overlay, which a simulation needs
+	Program          string // how this program is called, for [Job.CommandLine]
+	// RepeatIn returns the command that repeats a run from its folder, in place of
+	// [Job.CommandLine].
 	RepeatIn func(dir string) string
 	// ReferenceFlags are the flags that were given and that third-party stores lack.
 	ReferenceFlags []string

@@ -35,7 +35,8 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 	for _, name := range []string{
 		"cart-lww", "set-lww", "set-lww-locked", "counter-lww", "register-weak", "session-weak",
 	} {
-		if !slices.Contains(reference.WorkloadNames(), name) || slices.Contains(reference.PassingWorkloadNames(), name) {
+		if !slices.Contains(reference.WorkloadNames(), name) ||
+			slices.Contains(reference.PassingWorkloadNames(), name) {
 			t.Errorf("%q is no workload, or sound", name)
 		}
 	}
@@ -97,7 +98,8 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	}
 
 	for _, cluster := range []string{"sim", "sim-grpc", "sim-ties"} {
-		if err := check(suite.Config{Cluster: cluster, Capture: docker.CaptureAll}); !errors.Is(err, engine.ErrInvalid) ||
+		err := check(suite.Config{Cluster: cluster, Capture: docker.CaptureAll})
+		if !errors.Is(err, engine.ErrInvalid) ||
 			!strings.Contains(err.Error(), "trace.jsonl") {
 			t.Errorf("got %v for packets of %s, want ErrConfig and what to look at", err, cluster)
 		}
@@ -309,7 +311,7 @@ func TestBitFlipsAreDetectedAndNothingIsLost(t *testing.T) {
 	}
 
 	for _, f := range res.Faults {
-		if !f.Evidence.Proven() {
+		if !f.Evidence.IsVerified() {
 			t.Errorf("%+v is not proven: %+v", f.Fault, f.Evidence)
 		}
 	}

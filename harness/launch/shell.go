@@ -18,9 +18,9 @@ func (j Job) shell(c harness.Cluster) engine.Shell {
 	return localShell{j.Dir}
 }
 
-// useShell gives the run its shell, and removes the store's commands that cannot run in it. Commands
-// from a target file were written for a container, and a built-in store's ready command works only
-// on nodes that the run started.
+// useShell gives the run its shell, and removes the store's commands that cannot run in it.
+// Commands from a target file were written for a container, and a built-in store's ready command
+// works only on nodes that the run started.
 func (p preparedJob) useShell(shell engine.Shell) {
 	p.Session.Shell = shell
 	s, isThirdParty := p.Env.Store.(thirdparty.Store)

@@ -113,7 +113,7 @@ func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 	t = engine.Test{
 		Name:        p.Suite,
 		Where:       p.Terms.Where,
-		Model:       p.Terms.Promise,
+		Model:       p.Terms.Model,
 		Nodes:       len(p.Nodes),
 		Workload:    p.Workload,
 		Concurrency: p.Concurrency,
@@ -121,11 +121,11 @@ func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 		Nemesis:     p.Nemesis,
 		Seed:        p.Seed,
 		Time:        p.Time,
-		Pace:        p.Terms.Pace,
+		TimeLimits:  p.Terms.TimeLimits,
 		Control:     p.Control,
 	}
-	if slices.Contains(Clusters(), p.World) { // other backends are external nodes
-		t.Cluster = p.World
+	if slices.Contains(Clusters(), p.Backend) { // other backends are external nodes
+		t.Cluster = p.Backend
 	}
 	if !p.ThirdParty() {
 		t.Settings, err = reference.SettingsFromPlan(p)

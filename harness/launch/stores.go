@@ -22,12 +22,15 @@ func NamedStore(name string) (target.Store, error) {
 	return target.Named(name)
 }
 
-// referenceNodes describes the nodes of the reference store. Its clients and its workloads come from
-// [reference.Store], unless a run has a client program.
+// referenceNodes describes the nodes of the reference store. Its clients and its workloads come
+// from [reference.Store], unless a run has a client program.
 func referenceNodes() target.Store {
 	return target.Store{
-		Store: thirdparty.Store{Name: harness.ReferenceStoreName, Nodes: reference.DefaultNodes, NodesMin: reference.Replicas},
-		Doc:   "the store of this repository, after the Dynamo paper",
-		Pods:  &target.Pods{Image: docker.StoreImage, Options: reference.ContainerOptions},
+		Store: thirdparty.Store{
+			Name: harness.ReferenceStoreName, Nodes: reference.DefaultNodes,
+			NodesMin: reference.Replicas,
+		},
+		Doc:  "the store of this repository, after the Dynamo paper",
+		Pods: &target.Pods{Image: docker.StoreImage, Options: reference.ContainerOptions},
 	}
 }

@@ -32,29 +32,29 @@ type Offer struct {
 	Faults    []FaultChoice
 	Skipped   []string // the kinds of faults that are impossible here, each with the reason
 	// The names of those kinds, and of the workloads that the client or the model rules out.
-	Impossible, Unfit []string
+	UnsupportedFaults, UnsupportedWorkloads []string
 
 	// Traits says how the workloads can be varied, by name.
 	Traits map[string]Traits
-	// Own is set if runs start the nodes of a third-party store themselves. Only those nodes get a
-	// heavy load and rapid faults without being asked.
-	Own bool
-	// Turns is set if kinds of fault can take turns in a run.
-	Turns  bool
-	Events map[string]string // of the target file
-	Known  failure.Known     // likewise
+	// StartsNodes is set if runs start the nodes of a third-party store themselves. Only those
+	// nodes get a heavy load and rapid faults without being asked.
+	StartsNodes bool
+	// CanAlternateFaults is set if kinds of fault can take turns in a run.
+	CanAlternateFaults bool
+	Events             map[string]string // of the target file
+	Known              failure.Known     // likewise
 	// Repairs is set if the store's model lets replicas differ until they are repaired.
 	Repairs bool
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
 	// Programs is set if each client is a process.
-	Programs bool
-	Nodes    int                // size of the cluster
-	Notice   time.Duration      // see [harness.TimeLimits]
-	Pace     harness.TimeLimits // all time limits of the store
-	// Smallest is the size of a smaller cluster in which every node has every key. It is 0 unless
-	// the target file says that the store works with so few nodes.
-	Smallest int
+	Programs   bool
+	Nodes      int                // size of the cluster
+	Notice     time.Duration      // see [harness.TimeLimits]
+	TimeLimits harness.TimeLimits // all time limits of the store
+	// SmallestCluster is the size of a smaller cluster in which every node has every key. It is 0
+	// unless the target file says that the store works with so few nodes.
+	SmallestCluster int
 	// Availability is the store's claim, or empty.
 	Availability string
 	target.Variation
@@ -62,16 +62,16 @@ type Offer struct {
 
 // Traits are the fields of a [harness.Workload] that a search needs.
 type Traits struct {
-	Adjustable []string
-	Rest       time.Duration
-	Mixable    bool // it can run together with the others that are
+	Adjustable  []string
+	KeyIdleTime time.Duration
+	Mixable     bool // it can run together with the others that are
 }
 
 // A FaultChoice is a kind of fault with the named faults that are possible.
 type FaultChoice struct {
-	Kind  string
-	Names []string
-	Only  bool // the kind must not be used without names
+	Kind       string
+	Names      []string
+	NeedsNames bool // the kind must not be used without names
 }
 
 // Survey finds out which workloads and faults a target supports. It builds images, and may start a
@@ -86,7 +86,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 
 	for _, name := range j.placeholderStore().Info().Workloads() {
 		if slices.Contains(workloads, "all") && !slices.Contains(o.Workloads, name) {
-			o.Unfit = append(o.Unfit, name)
+			o.UnsupportedWorkloads = append(o.UnsupportedWorkloads, name)
 		}
 	}
 
@@ -116,21 +116,21 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	}
 
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
-	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
-	o.Pace, o.Repairs = p.Options.Workload.Terms.Pace, p.Options.Workload.Unsettled != nil
+	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.TimeLimits.Notice
+	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
-	o.Turns, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
+	o.CanAlternateFaults, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
 
-	o.Own = !j.hasExternalNodes() && !j.usesReferenceStore()
-	if o.Own {
+	o.StartsNodes = !j.hasExternalNodes() && !j.usesReferenceStore()
+	if o.StartsNodes {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 		o.Values = j.withStrongestValuesFirst(ctx, o.Values)
 		o.Build = p.storeImageID(ctx)
 		terms := p.Options.Workload.Terms
 		n := terms.Replication.N
 		if n > 2 && n == p.store.NodesMin && n < o.Nodes && len(terms.Zones) == 0 {
-			o.Smallest = n
+			o.SmallestCluster = n
 		}
 	}
 
@@ -173,7 +173,7 @@ func (j Job) rulesOutStaleReads(ctx context.Context, setting string) bool {
 		return false
 	}
 
-	model := p.Options.Workload.Terms.Promise
+	model := p.Options.Workload.Terms.Model
 	return model.HasQuorum() || model == harness.Linearizable
 }
 
@@ -207,7 +207,7 @@ func (j Job) supportedWorkloads(
 	remote := j.needsKubernetesDispatch()
 	if remote { // which workloads fit depends only on the clients
 		nodes := map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""}
-		j.Attach, j.Port, j.There = nil, 0, fixed.New(nodes)
+		j.Attach, j.Port, j.ExternalNodes = nil, 0, fixed.New(nodes)
 	}
 
 	all := j.placeholderStore().Info().Workloads()
@@ -223,7 +223,7 @@ func (j Job) supportedWorkloads(
 		if mixable && functions == nil {
 			functions = w.Terms.Can
 		}
-		traits[workload] = Traits{w.Adjustable, w.Rest, mixable && slices.Equal(functions, w.Terms.Can)}
+		traits[workload] = Traits{w.Adjustable, w.KeyIdleTime, mixable && slices.Equal(functions, w.Terms.Can)}
 		return nil
 	}
 
@@ -267,11 +267,11 @@ type faultSupportProbe struct {
 	target harness.Target
 }
 
-func (s *faultSupportProbe) Meet(t harness.Target) { s.target = t }
+func (s *faultSupportProbe) SetTarget(t harness.Target) { s.target = t }
 
 func (s *faultSupportProbe) check(n harness.Nemesis, c harness.Cluster) error {
 	if a, ok := n.(harness.TargetAware); ok {
-		a.Meet(s.target)
+		a.SetTarget(s.target)
 	}
 	return n.Check(c)
 }
@@ -295,7 +295,7 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 		}
 		if refusalErr := s.whyOptIn(kind, c); refusalErr != nil {
 			s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, refusalErr))
-			s.offer.Impossible = append(s.offer.Impossible, kind)
+			s.offer.UnsupportedFaults = append(s.offer.UnsupportedFaults, kind)
 			continue
 		}
 
@@ -305,7 +305,7 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 			first, _, _ := strings.Cut(refusalErr.Error(), "\n")
 			first, _, _ = strings.Cut(first, "; choose another") // advice that does not apply here
 			s.offer.Skipped = append(s.offer.Skipped, first)
-			s.offer.Impossible = append(s.offer.Impossible, kind)
+			s.offer.UnsupportedFaults = append(s.offer.UnsupportedFaults, kind)
 			continue
 		}
 		s.offer.Faults = append(s.offer.Faults, choice)
@@ -335,7 +335,7 @@ func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (
 			continue
 		}
 		f := m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())
-		if f.Role == nil && m.Asked && m.Name != "zone" && s.job.hasExternalNodes() {
+		if f.Role == nil && m.OptIn && m.Name != "zone" && s.job.hasExternalNodes() {
 			continue
 		}
 		if t := s.Test; f.Role != nil {

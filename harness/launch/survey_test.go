@@ -38,7 +38,7 @@ settings: {reads: [one, two, quorum], log: [a, b]}
 `
 	var j Job
 	j.Dir, j.Target, j.Workload = t.TempDir(), "t.yaml", "register"
-	j.There = fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
+	j.ExternalNodes = fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
 	if err := os.WriteFile(filepath.Join(j.Dir, j.Target), []byte(file), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -72,7 +72,7 @@ func newWriteLosingStore() launch.Env {
 	s := &writeLosingStore{nodes: fake.New(3), values: make(map[string]string)}
 	open := func(context.Context, thirdparty.Hello) (harness.Client, error) { return s, nil }
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put}}
-	return launch.Env{There: s.nodes, Store: &target.Store{Store: thirdparty.Store{
+	return launch.Env{ExternalNodes: s.nodes, Store: &target.Store{Store: thirdparty.Store{
 		Name: "drowsy", Model: harness.Linearizable, NodesMin: 1, Protocol: thirdparty.NewDriverProtocol(able, open),
 	}}}
 }
@@ -143,7 +143,10 @@ func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 		m := newWriteLosingStore()
 		dir := runLosingWrites(t, m)
 		results := filepath.Dir(dir)
-		shrinking := replay.ShrinkOptions{Path: filepath.Join(results, "latest"), Budget: time.Hour, Env: withResults(m, results)}
+		shrinking := replay.ShrinkOptions{
+			Path: filepath.Join(results, "latest"), Budget: time.Hour,
+			Env: withResults(m, results),
+		}
 		got, err := replay.Shrink(t.Context(), shrinking)
 		if err != nil {
 			t.Fatal(err)
@@ -172,7 +175,7 @@ func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := runLosingWrites(t, newWriteLosingStore())
 		awake := newWriteLosingStore()
-		awake.There = fake.New(3) // the store does not see these nodes pause
+		awake.ExternalNodes = fake.New(3) // the store does not see these nodes pause
 		s := replay.ShrinkOptions{Path: dir, Budget: time.Hour, Env: withResults(awake, filepath.Dir(dir))}
 		_, err := replay.Shrink(t.Context(), s)
 		if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "30 runs") {
@@ -256,7 +259,8 @@ read none
 	t.Chdir(second)
 	got, err := launch.LoadStoredTest(dir, p, launch.Env{})
 	want := "cd " + first + " && " + p.Repeat
-	if err := errors.Join(err, launch.Check(t.Context(), launch.Job{Test: got})); err != nil || commandLine(got) != want {
+	if err := errors.Join(err, launch.Check(t.Context(), launch.Job{Test: got})); err != nil ||
+		commandLine(got) != want {
 		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, commandLine(got), want)
 	}
 
@@ -284,7 +288,7 @@ func storeTestRun(t *testing.T, k suite.Config) (p harness.Plan, dir string) {
 
 	o, w := a.Options, a.Options.Workload
 	p = harness.Plan{
-		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, World: a.Test.Cluster,
+		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, Backend: a.Test.Cluster,
 		Target: a.Env.Store.Info().Name, Seed: o.Seed, Nodes: engine.NodeNames(a.Test.Nodes),
 		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
 		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
@@ -322,7 +326,7 @@ func TestStoredTestRoundTrips(t *testing.T) {
 	}
 
 	where := harness.Where{Target: "etcd", Attach: []string{"project/kv", "more"}, Port: 2379}
-	terms := harness.Terms{Promise: harness.Linearizable, Where: where}
+	terms := harness.Terms{Model: harness.Linearizable, Where: where}
 	got, err := launch.LoadStoredTest(t.TempDir(), harness.Plan{Terms: terms}, launch.Env{})
 	if err != nil || !reflect.DeepEqual(got.Where, where) {
 		t.Errorf("attached: got %+v, %v; want the cluster %+v", got, err, where)

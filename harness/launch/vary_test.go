@@ -31,7 +31,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 		list := reference.RandomNemeses(seed, "cart")
 		n, err := engine.ComposeNemeses(list, "", schedule.Timing{})
 		if meets, ok := n.(harness.TargetAware); ok {
-			meets.Meet(store)
+			meets.SetTarget(store)
 		}
 		if err == nil {
 			err = n.Check(cluster)

@@ -17,8 +17,8 @@ type Traits struct {
 	Zones           harness.Zones // of the nodes, if they are known
 	// WritesWhenQuiescent is set if replicas may change while the target reports quiescence.
 	WritesWhenQuiescent bool
-	// HasIdleLinks is set if two nodes may never exchange a message. Otherwise a fault on their link
-	// is verified only if it has affected packets.
+	// HasIdleLinks is set if two nodes may never exchange a message. Otherwise a fault on their
+	// link is verified only if it has affected packets.
 	HasIdleLinks bool
 }
 

@@ -162,9 +162,9 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 	})
 }
 
-// Quiet asks every node whether it is settled. A node is settled if it has no requests under way
-// and no hints, and if it has compared equal with every peer since its last change. If all nodes
-// are settled, all replicas are equal, and nothing is left that could change them.
+// PendingWork asks every node whether it is settled. A node is settled if it has no requests under
+// way and no hints, and if it has compared equal with every peer since its last change. If all
+// nodes are settled, all replicas are equal, and nothing is left that could change them.
 //
 // It asks all nodes twice. A hint may move between two answers: the receiver answered before it
 // came, and the sender after it left. The second answer of the receiver shows it.
@@ -172,7 +172,7 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 // If the store collects tombstones, every node must then search for them a few more times. The
 // audit reports tombstones that are left after that. Fenced data that waits for an operator is
 // discarded.
-func (t *Target) Quiet(ctx context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
+func (t *Target) PendingWork(ctx context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	var looks string
 	for range 2 {
 		all, reason, err := fetchAllStatuses(ctx, c)

@@ -184,7 +184,7 @@ func TestQuietWhenEveryNodeIsSettled(t *testing.T) {
 		{name: "down", bad: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := NewTarget().Quiet(t.Context(), start(t, settled, c.other), nil)
+			got, err := NewTarget().PendingWork(t.Context(), start(t, settled, c.other), nil)
 			if got != c.want || (err != nil) != c.bad {
 				t.Errorf("got %q, %v; want %q", got, err, c.want)
 			}

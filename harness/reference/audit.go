@@ -140,7 +140,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 
 	if duplicates > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  invariantkind.TwiceOwner,
+			Kind:  invariantkind.DuplicateOwner,
 			Count: duplicates,
 			What: fmt.Sprintf("%d of %d partitions with fewer than %d owners",
 				duplicates, len(l.Partitions), l.Replicas),
@@ -201,7 +201,7 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 	drift, amnesia := int(st.Counters["tree_drift"]), int(st.Counters["storage_amnesia"])
 	add(invariantkind.TreeDrift, drift,
 		"%d wrong sums in its hash trees that it found and repaired while it served", drift)
-	add(invariantkind.Amnesia, amnesia, "events of its own that it had forgotten, %d times", amnesia)
+	add(invariantkind.ForgottenEvents, amnesia, "events of its own that it had forgotten, %d times", amnesia)
 	return out
 }
 
@@ -220,7 +220,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if astray := st.Counters["hints_astray"]; astray > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  invariantkind.AstrayHints,
+			Kind:  invariantkind.HintsDroppedEarly,
 			Count: int(astray),
 			What: fmt.Sprintf(
 				"%d hints that it dropped although an owner in the newest layout had not acknowledged them, of %d delivered", astray, st.Counters["hints_delivered"]),
@@ -229,7 +229,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if beyond := st.Counters["admission_granted_beyond"]; beyond > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  invariantkind.Starved,
+			Kind:  invariantkind.NotThrottled,
 			Count: int(beyond),
 			What: fmt.Sprintf(
 				"%d slices of background work that began too early, of %d while clients' requests had been late for seconds", beyond, st.Counters["admission_granted_late"]),
@@ -238,7 +238,7 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 
 	if broken := st.Counters["repair_checks_broken"]; broken > 0 {
 		out = append(out, harness.Flaw{
-			Kind:  invariantkind.Unchecked,
+			Kind:  invariantkind.TreesUnchecked,
 			Count: int(broken),
 			What:  fmt.Sprintf("%d checks of its hash trees that it gave up, so that it may miss other damage", broken),
 		})

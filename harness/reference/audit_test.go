@@ -30,7 +30,7 @@ func TestNodeFindingsBecomeViolations(t *testing.T) {
 				"tree_drift":      5,
 				"storage_amnesia": 6, "hints_held": 7,
 			},
-			want: map[string]int{invariantkind.TreeDrift: 5, invariantkind.Amnesia: 6},
+			want: map[string]int{invariantkind.TreeDrift: 5, invariantkind.ForgottenEvents: 6},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -68,13 +68,13 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 	}{
 		{exact: true, want: map[string]int{
 			invariantkind.HintFlood: 2, invariantkind.WastedCalls: 3,
-			invariantkind.Starved: 7, invariantkind.StuckHints: 5, invariantkind.AstrayHints: 2,
+			invariantkind.NotThrottled: 7, invariantkind.StuckHints: 5, invariantkind.HintsDroppedEarly: 2,
 			invariantkind.EndlessRepair: 2,
 		}},
 		// On a real machine, overload can explain the other counters.
 		{exact: false, want: map[string]int{
-			invariantkind.HintFlood: 2, invariantkind.Starved: 7,
-			invariantkind.AstrayHints: 2, invariantkind.EndlessRepair: 2,
+			invariantkind.HintFlood: 2, invariantkind.NotThrottled: 7,
+			invariantkind.HintsDroppedEarly: 2, invariantkind.EndlessRepair: 2,
 		}},
 	} {
 		got := map[string]int{}
@@ -123,7 +123,7 @@ func TestLayoutInvariants(t *testing.T) {
 			{"n1", "n1", "n2"},
 			even[1],
 			even[2],
-		}, capacity: 1, want: []string{invariantkind.TwiceOwner}},
+		}, capacity: 1, want: []string{invariantkind.DuplicateOwner}},
 		{name: "more than a share", partitions: uneven, capacity: 1, want: []string{invariantkind.UnevenShares}},
 		{name: "of a larger node", partitions: uneven, capacity: 2},
 		{

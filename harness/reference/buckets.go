@@ -16,9 +16,9 @@ import (
 // writes.
 const LastWriteWins = "lww/"
 
-// Owners is the prefix of keys whose requests need answers from the owners, even in sloppy
+// OwnerKeys is the prefix of keys whose requests need answers from the owners, even in sloppy
 // quorums. Workloads that use it leave all request options to the defaults of the bucket.
-const Owners = "owners/"
+const OwnerKeys = "owners/"
 
 // bucketFlags returns the buckets of a cluster that the harness starts, in the syntax of the
 // --bucket flag.
@@ -36,7 +36,7 @@ func bucketFlags(o harness.StoreOptions) []string {
 // modelCluster returns the cluster's configuration for package model.
 func modelCluster(o harness.StoreOptions) model.Cluster {
 	c := model.Cluster{
-		Owners:       strings.TrimSuffix(Owners, "/"),
+		Owners:       strings.TrimSuffix(OwnerKeys, "/"),
 		LastWrite:    strings.TrimSuffix(LastWriteWins, "/"),
 		ObjectBuffer: o.FlushAfter > 0,
 		SlowHints:    o.HintRate > 0 || o.TransferRate > 0,
@@ -56,7 +56,8 @@ func modelCluster(o harness.StoreOptions) model.Cluster {
 	return c
 }
 
-// configureAlone configures a simulated node to start a one-node cluster, with one copy of each key.
+// configureAlone configures a simulated node to start a one-node cluster, with one copy of each
+// key.
 func configureAlone(o harness.StoreOptions) func(*storenode.Config) {
 	return func(c *storenode.Config) { c.N, c.Partitions = 1, o.Partitions }
 }

@@ -30,8 +30,8 @@ func TestSimAndDockerDeclareTheSameBuckets(t *testing.T) {
 	if !slices.Equal(c.Buckets, fromCommand) || len(fromCommand) == 0 {
 		t.Errorf("in a simulation %+v, in a container %+v", c.Buckets, fromCommand)
 	}
-	if b := c.Buckets.Of(store.Key(Owners + "k")); b.PR != 2 || b.PW != 2 || strings.Count(Owners, "/") != 1 {
-		t.Errorf("keys that begin with %q get %+v", Owners, b)
+	if b := c.Buckets.Of(store.Key(OwnerKeys + "k")); b.PR != 2 || b.PW != 2 || strings.Count(OwnerKeys, "/") != 1 {
+		t.Errorf("keys that begin with %q get %+v", OwnerKeys, b)
 	}
 	if !c.Buckets.Of(store.Key(LastWriteWins+"k")).LastWriteWins || strings.Count(LastWriteWins, "/") != 1 {
 		t.Errorf("keys that begin with %q are not last-write-wins", LastWriteWins)

@@ -17,14 +17,14 @@ const Port = 7070
 // it.
 const AdminPort = 7071
 
-// Data is the directory of a node's volume in its container.
-const Data = "/data"
+// DataDir is the directory of a node's volume in its container.
+const DataDir = "/data"
 
 // ClockFile is the file in a node's container that sets the skew of its clock.
 const ClockFile = "/clock/skew"
 
-// memberCommand returns the arguments of a member's container. members has the addresses (host:port) at
-// which nodes reach each other, n included.
+// memberCommand returns the arguments of a member's container. members has the addresses
+// (host:port) at which nodes reach each other, n included.
 func memberCommand(o harness.StoreOptions) func(n harness.NodeID, members map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {
 		return daemonCommand(o, n, members)
@@ -40,8 +40,8 @@ func daemonCommand(o harness.StoreOptions, n harness.NodeID, members map[harness
 	return append([]string{"--id", string(n), "--members", strings.Join(list, ",")}, commonDaemonArgs(o)...)
 }
 
-// joinCommand returns the arguments of a node that is not a member yet. Other nodes reach it at address
-// (host:port), and it finds the cluster at seeds.
+// joinCommand returns the arguments of a node that is not a member yet. Other nodes reach it at
+// address (host:port), and it finds the cluster at seeds.
 func joinCommand(o harness.StoreOptions) func(n harness.NodeID, address string, seeds []string) []string {
 	return func(n harness.NodeID, address string, seeds []string) []string {
 		return append([]string{
@@ -55,18 +55,18 @@ func joinCommand(o harness.StoreOptions) func(n harness.NodeID, address string, 
 func commonDaemonArgs(o harness.StoreOptions) []string {
 	return append([]string{
 		"--listen", fmt.Sprintf(":%d", Port), "--admin-listen", fmt.Sprintf(":%d", AdminPort),
-		"--data", Data,
+		"--data", DataDir,
 	}, daemonFlags(o)...)
 }
 
 // ContainerOptions says how nodes with these settings run in containers.
 func ContainerOptions(r engine.Session) docker.Options {
 	return docker.Options{
-		Command:   memberCommand(r.Store),
-		Join:      joinCommand(r.Store),
-		Port:      Port,
-		AdminPort: AdminPort,
-		ClockFile: ClockFile,
-		Wall:      WallTime,
+		Command:       memberCommand(r.Store),
+		Join:          joinCommand(r.Store),
+		Port:          Port,
+		AdminPort:     AdminPort,
+		ClockFile:     ClockFile,
+		ReadWallClock: WallTime,
 	}
 }

@@ -22,7 +22,7 @@ import (
 
 // asRotator returns the cluster as a Rotator, or nil if it has no credentials.
 func asRotator(c harness.Cluster) harness.Rotator {
-	if r, able := c.(harness.Rotator); able && len(r.Strangers()) > 0 {
+	if r, able := c.(harness.Rotator); able && len(r.UnauthorizedClients()) > 0 {
 		return r
 	}
 	return nil
@@ -44,7 +44,7 @@ func (t *Target) rotateCredentials(
 		return "", err
 	}
 
-	for _, who := range append(r.Strangers(), harnessClientNumber) {
+	for _, who := range append(r.UnauthorizedClients(), harnessClientNumber) {
 		_, err := callAdminAsClient(ctx, c, who, n, adaptAdminMethod((*client.Admin).Status))
 		denied := errors.Is(err, store.ErrDenied)
 		if err != nil && !denied {
@@ -66,7 +66,8 @@ func (t *Target) replaceCertAuthority(ctx context.Context, c harness.Cluster, n 
 	}
 
 	for i, step := range []harness.Rotation{
-		harness.Trust, harness.Issue, harness.Trust, harness.Spoil, harness.Issue,
+		harness.TrustNewCA, harness.IssueCredentials, harness.TrustNewCA, harness.EmptyCredentialFiles,
+		harness.IssueCredentials,
 	} {
 		if _, err := t.rotateCredentials(ctx, c, n, step); err != nil {
 			return err
@@ -74,11 +75,11 @@ func (t *Target) replaceCertAuthority(ctx context.Context, c harness.Cluster, n 
 		if i == 0 {
 			continue // no certificate has been replaced
 		}
-		present, former := r.Newcomers()
+		present, former := r.UnconnectedOperators()
 		_, err := callAdminAsClient(ctx, c, present, n, adaptAdminMethod((*client.Admin).Status))
 		t.expectContract(n, err == nil, "an operator cannot connect while certificates are replaced: %v", err)
 		_, err = callAdminAsClient(ctx, c, former, n, adaptAdminMethod((*client.Admin).Status))
-		trusted := step == harness.Issue
+		trusted := step == harness.IssueCredentials
 		t.expectContract(n, trusted == (err == nil),
 			"the former authority is trusted: %t; the error of an operator with its certificate: %v", trusted, err)
 	}
@@ -93,14 +94,14 @@ func (t *Target) checkPrivilegedCallsDenied(ctx context.Context, c harness.Clust
 		return nil
 	}
 
-	conn, closer, err := dial(c, slices.Min(r.Strangers()), n) // has the certificate of a client
+	conn, closer, err := dial(c, slices.Min(r.UnauthorizedClients()), n) // has the certificate of a client
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 
-	for _, name := range transport.Frequent {
+	for _, name := range transport.FrequentMethods {
 		err := rpc.Decode(callOverStream(ctx, conn, name))
 		t.expectContract(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
 			"it lets a client call %s over a stream: %v", name, err)

@@ -61,7 +61,7 @@ func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var err error
-				ctx, cluster, target := t.Context(), &c.cluster, NewSeededTarget(sim.Names(0))
+				ctx, cluster, target := t.Context(), &c.cluster, NewSeededTarget(sim.WriteIDSource(0))
 				cluster.Cluster, err = sim.NewStore(sim.Options{Nodes: 3, GRPC: true, Secure: true}, nil)
 				if err != nil {
 					t.Fatal(err)

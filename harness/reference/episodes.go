@@ -18,8 +18,8 @@ func (s *clientSession) runModelTestEpisode(ctx context.Context, op harness.Op) 
 	if err != nil {
 		return harness.Reading{}, fmt.Errorf("seed of an episode: %w", err)
 	}
-	err = model.Play(ctx, s.conn, s.cluster, op.Action, seed)
-	if violation, ok := errors.AsType[*model.Wrong](err); ok {
+	err = model.RunEpisode(ctx, s.conn, s.cluster, op.Action, seed)
+	if violation, ok := errors.AsType[*model.Mismatch](err); ok {
 		flaw := harness.Flaw{Kind: invariantkind.WrongAnswer, Count: 1, What: violation.Error()}
 		return harness.Reading{Flaws: []harness.Flaw{flaw}}, nil
 	}
@@ -37,12 +37,12 @@ func (t *Target) checkRandomStagedPlans(ctx context.Context, c harness.Cluster, 
 		if _, err := a.Abort(ctx, 0); err != nil && !isUnexpectedError(err) { // a plan may be left over
 			return m, err
 		}
-		return m, model.Plan(ctx, a, m, t.writeIDs.Named("plans of "+string(n)), func(p client.Plan) {
+		return m, model.CheckStaging(ctx, a, m, t.writeIDs.Named("plans of "+string(n)), func(p client.Plan) {
 			t.checkMembershipPlan(n, p)
 		})
 	})
 
-	if violation, ok := errors.AsType[*model.Wrong](err); ok {
+	if violation, ok := errors.AsType[*model.Mismatch](err); ok {
 		t.recordViolation("plans-match-model", n, violation.Sentence())
 		return nil
 	}

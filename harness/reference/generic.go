@@ -16,9 +16,9 @@ var genericWorkloadNames = []string{"scan", "ttl"}
 // genericWorkload returns one of the generic workloads, with strict quorums.
 func genericWorkload(name string) (harness.Workload, error) {
 	w, err := kv.New(name, harness.Terms{
-		Promise:        harness.QuorumSiblings,
+		Model:          harness.QuorumSiblings,
 		TTLGranularity: 100 * time.Millisecond,
-		Listings:       harness.Listings{Promise: harness.Quorum, Ordered: true},
+		Listings:       harness.Listings{Model: harness.Quorum, Ordered: true},
 		Abilities: harness.Abilities{Contexts: true, Can: []string{
 			harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL,
 		}},

@@ -14,7 +14,7 @@ import (
 )
 
 // machineOfNode returns the machine on which a node runs.
-func machineOfNode(n store.NodeID) harness.NodeID { return harness.Machine(harness.NodeID(n)) }
+func machineOfNode(n store.NodeID) harness.NodeID { return harness.MachineOf(harness.NodeID(n)) }
 
 func machinesOfNodes(nodes []store.NodeID) (out []harness.NodeID) {
 	for _, n := range nodes {
@@ -286,10 +286,10 @@ func (t *Target) View(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 	}
 
 	slices.SortFunc(v.Nodes, func(a, b harness.NodeID) int {
-		return strings.Compare(string(harness.Machine(a)), string(harness.Machine(b)))
+		return strings.Compare(string(harness.MachineOf(a)), string(harness.MachineOf(b)))
 	})
 	for _, n := range v.Nodes {
-		v.Members = append(v.Members, harness.Machine(n))
+		v.Members = append(v.Members, harness.MachineOf(n))
 	}
 	return v, nil
 }

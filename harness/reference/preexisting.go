@@ -21,9 +21,9 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 		return nil
 	case t.settings.Release != "":
 		return t.restoreOldReleaseArchives(ctx, c, n)
-	case t.settings.Grown && n == c.Nodes()[0]:
+	case t.settings.GrowsFromOneNode && n == c.Nodes()[0]:
 		return t.writeGrowthKeys(ctx, c, n)
-	case t.settings.Grown:
+	case t.settings.GrowsFromOneNode:
 		return t.joinUnderLoad(ctx, c, n)
 	}
 	return nil
@@ -38,7 +38,7 @@ func (t *Target) checkPreexistingValues(ctx context.Context, c harness.Cluster, 
 		if values, err = valuesWrittenByRelease(t.settings.Release); err != nil {
 			return err
 		}
-	case t.settings.Grown:
+	case t.settings.GrowsFromOneNode:
 		values = t.growthKeys.values()
 	}
 

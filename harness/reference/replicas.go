@@ -20,7 +20,7 @@ func withReplicaSampling(w harness.Workload, t engine.Test) harness.Workload {
 		return w
 	}
 	w.CrashReads = true
-	w.Terms.Contexts, w.Terms.Collects = true, true // attached nodes may collect tombstones
+	w.Terms.Contexts, w.Terms.CollectsTombstones = true, true // attached nodes may collect tombstones
 	w.Terms.Replication = harness.Replication{
 		N: cmp.Or(w.Store.Replicas, Replicas), W: w.Write.W, Sloppy: !w.Write.Strict,
 	}

@@ -12,11 +12,11 @@ import (
 	"cartwheel/store/client"
 )
 
-var _ harness.Rivals = (*Target)(nil)
+var _ harness.ConflictingChanger = (*Target)(nil)
 
-// WeighTwice commits two different capacities for one member concurrently, on two nodes. The same
-// one of the two layout versions must win everywhere.
-func (t *Target) WeighTwice(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// CommitConflictingCapacities commits two different capacities for one member concurrently, on two
+// nodes. The same one of the two layout versions must win everywhere.
+func (t *Target) CommitConflictingCapacities(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	at, known, err := t.nodeWithNewestLayout(ctx, c)
 	if err != nil {
 		return err

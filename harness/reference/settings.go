@@ -50,9 +50,9 @@ func settingsTable(o *harness.StoreOptions, c *storenode.Config) []setting {
 		{"bucket", &o.Bucket, "", nil},
 		{"routed", &o.Routed, "", nil},
 		{"sessions", &o.Sessions, "", nil},
-		{"together", &o.Together, "", nil},
+		{"together", &o.BatchesRequests, "", nil},
 		{"hedged", &o.Hedged, "", nil},
-		{"grown", &o.Grown, "", nil},
+		{"grown", &o.GrowsFromOneNode, "", nil},
 		{"upgrading", &o.Upgrading, "", nil},
 		{"release", &o.Release, "", nil},
 	}
@@ -76,8 +76,8 @@ func asFlagValue(field any) flag.Value {
 	return f.Lookup("v").Value
 }
 
-// ApplySetting changes one of the store's settings by its name. In the options of a bucket "+" stands for
-// ",", which separates settings on a command line.
+// ApplySetting changes one of the store's settings by its name. In the options of a bucket "+"
+// stands for ",", which separates settings on a command line.
 func ApplySetting(o *harness.StoreOptions, name, text string) error {
 	rows := settingsTable(o, new(storenode.Config))
 	i := slices.IndexFunc(rows, func(s setting) bool { return s.name == name })
@@ -164,7 +164,7 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 		c.Buckets, c.Durability = known.Buckets, known.Durability
 		c.ObjectBuffer = o.FlushAfter > 0
 		if o.Upgrading && c.Rand != nil { // Rand is nil when the monitor reads the config
-			c.Protocol = transport.Current
+			c.Protocol = transport.CurrentProtocol
 			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)
 		}
 		if o.Release != "" {

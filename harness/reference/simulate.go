@@ -16,20 +16,20 @@ func Simulate(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, e
 		o.Release = ""
 	}
 
-	target := NewSeededTarget(sim.Names(tier.Seed)).On(o)
-	if tier.Wire.Round == 0 { // the monitor needs a total order of events
+	target := NewSeededTarget(sim.WriteIDSource(tier.Seed)).WithOptions(o)
+	if tier.Wire.RoundArrivalsTo == 0 { // the monitor needs a total order of events
 		m := monitor.New(Configure(o))
 		tier.Watch = m.Watch
-		target.Monitored(m.Flaws)
+		target.SetMonitor(m.Flaws)
 	}
 
 	switch {
 	case o.Release != "":
-		tier.Watch = withSimStartHook(tier.Watch, func(s *sim.Seams) error {
+		tier.Watch = withSimStartHook(tier.Watch, func(s *sim.NodeEnv) error {
 			return copyReleaseDisk(o.Release, s.ID, s.FS, s.Dir)
 		})
-	case o.Grown:
-		tier.Watch = withSimStartHook(tier.Watch, func(s *sim.Seams) error { return bootstrapAlone(o, s) })
+	case o.GrowsFromOneNode:
+		tier.Watch = withSimStartHook(tier.Watch, func(s *sim.NodeEnv) error { return bootstrapAlone(o, s) })
 	}
 
 	newCluster := func() (*sim.Cluster, error) { return sim.NewStore(tier, Configure(o)) }
@@ -38,12 +38,12 @@ func Simulate(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, e
 
 // withSimStartHook extends a watch so that do runs before each process of a simulated cluster
 // starts.
-func withSimStartHook(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
+func withSimStartHook(watch func(sim.Open) sim.Open, do func(*sim.NodeEnv) error) func(sim.Open) sim.Open {
 	return func(open sim.Open) sim.Open {
 		if watch != nil {
 			open = watch(open)
 		}
-		return func(s sim.Seams) (sim.Process, error) {
+		return func(s sim.NodeEnv) (sim.Process, error) {
 			if err := do(&s); err != nil {
 				return nil, err
 			}
@@ -54,7 +54,7 @@ func withSimStartHook(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) 
 
 // bootstrapAlone makes the first member create a one-node cluster with one replica per key. All
 // nodes then start with seeds instead of a member list.
-func bootstrapAlone(o harness.StoreOptions, s *sim.Seams) error {
+func bootstrapAlone(o harness.StoreOptions, s *sim.NodeEnv) error {
 	members := s.Members
 	for _, m := range members {
 		if m.ID != s.ID {

@@ -55,7 +55,7 @@ func (Store) WorkloadForStoredRun(workload string, _ harness.Plan) (harness.Work
 }
 
 // Connect returns the target of one run.
-func (Store) Connect(r engine.Session) harness.Target { return NewTarget().On(r.Store) }
+func (Store) Connect(r engine.Session) harness.Target { return NewTarget().WithOptions(r.Store) }
 
 // Settings of requests and of the search. The settings of nodes and clients are in [ApplySetting].
 const (
@@ -97,7 +97,7 @@ func (Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]str
 			"cart.r1.w3.strict+set", t.Workload)
 	if n := w.Store.Replicas; n != 0 && n != Replicas {
 		p.Require(n >= ReplicasMin && n <= t.Nodes, "replicas %d: must be from %d to the %d nodes", n, ReplicasMin, t.Nodes)
-		p.Require(w.Read.R > 0 && !varied && w.Store.Release == "" && !w.Store.Grown,
+		p.Require(w.Read.R > 0 && !varied && w.Store.Release == "" && !w.Store.GrowsFromOneNode,
 			"replicas %d: needs a single workload with fixed quorums, and none of vary, release and grown", n)
 	}
 
@@ -113,12 +113,12 @@ func (Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]str
 		w.Store = scaleHintAndTransferRates(drawn, w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
-	if !harness.Simulated(t.Cluster) && t.MayHaveEffect(harness.DisturbsDisk) {
+	if !harness.Simulated(t.Cluster) && t.MayHaveEffect(harness.ImpairsDisk) {
 		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, smallCache)
 		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, smallMemtable)
 	}
 
-	w.Terms.Pace = t.Pace
+	w.Terms.TimeLimits = t.TimeLimits
 	return withReplicaSampling(a.applyTo(w), t), nil
 }
 

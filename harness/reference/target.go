@@ -43,9 +43,9 @@ type Connector interface {
 	Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, error)
 }
 
-// An Attended cluster has separate addresses for the harness's admin calls, so the harness can
-// still reach a node that is partitioned from its clients.
-type Attended interface {
+// An AdminAddresser is a cluster with separate addresses for the harness's admin calls, so the
+// harness can still reach a node that is partitioned from its clients.
+type AdminAddresser interface {
 	// AdminAddress is where to reach the node's admin service, as host:port; empty: at the
 	// address for clients.
 	AdminAddress(n harness.NodeID) string
@@ -75,25 +75,25 @@ type Target struct {
 // NewTarget returns a target whose clients use random write ids.
 func NewTarget() *Target { return &Target{} }
 
-// NewSeededTarget returns a target whose clients derive their write ids from r, so that simulation is
-// deterministic. The ids depend on the order in which clients are opened.
+// NewSeededTarget returns a target whose clients derive their write ids from r, so that simulation
+// is deterministic. The ids depend on the order in which clients are opened.
 func NewSeededTarget(r store.Rand) *Target { return &Target{writeIDs: r} }
 
-// Routed makes clients send requests directly to the nodes of a key's preference list, and to the
-// next one if a node cannot be reached (section 6.4 of the paper). They learn the layout from the
-// node for which they were opened. It returns t.
-func (t *Target) Routed() *Target {
+// WithClientRouting makes clients send requests directly to the nodes of a key's preference list,
+// and to the next one if a node cannot be reached (section 6.4 of the paper). They learn the layout
+// from the node for which they were opened. It returns t.
+func (t *Target) WithClientRouting() *Target {
 	t.routing = client.ClientDriven
 	return t
 }
 
-// On tells the target how nodes and clients are set up. Call it before the target is used. It
-// returns t.
-func (t *Target) On(o harness.StoreOptions) *Target {
+// WithOptions tells the target how nodes and clients are set up. Call it before the target is used.
+// It returns t.
+func (t *Target) WithOptions(o harness.StoreOptions) *Target {
 	t.tombstoneGCInterval, t.settings = o.TombstoneInterval, o
-	t.sessions, t.batchesRequests = o.Sessions, o.Together
+	t.sessions, t.batchesRequests = o.Sessions, o.BatchesRequests
 	if o.Routed {
-		t.Routed()
+		t.WithClientRouting()
 	}
 	if o.Hedged {
 		t.hedgeDelay = client.HedgeP95
@@ -101,9 +101,9 @@ func (t *Target) On(o harness.StoreOptions) *Target {
 	return t
 }
 
-// Monitored makes each audit include the violations that a monitor has seen since the previous
+// SetMonitor makes each audit include the violations that a monitor has seen since the previous
 // one. Call it before the target is used.
-func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitorFlaws = flaws }
+func (t *Target) SetMonitor(flaws func() []harness.Flaw) { t.monitorFlaws = flaws }
 
 // Name returns the name of the store.
 func (t *Target) Name() string { return harness.ReferenceStoreName }
@@ -196,7 +196,7 @@ func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInter
 	}
 
 	address := c.Address(n)
-	if attended, ok := c.(Attended); ok && number == harnessClientNumber {
+	if attended, ok := c.(AdminAddresser); ok && number == harnessClientNumber {
 		address = cmp.Or(attended.AdminAddress(n), address)
 	}
 	if address == "" {
@@ -317,9 +317,9 @@ func (s *clientSession) Delete(
 
 func (s *clientSession) Close() error { return s.close() }
 
-// Blames reports whether an error says that the request or the stored data is invalid. "Too large"
-// and "too many siblings" do not count, because other clients' writes can cause them.
-func (s *clientSession) Blames(err error) bool { return isUnexpectedError(err) }
+// IsRejection reports whether an error says that the request or the stored data is invalid. "Too
+// large" and "too many siblings" do not count, because other clients' writes can cause them.
+func (s *clientSession) IsRejection(err error) bool { return isUnexpectedError(err) }
 
 func isUnexpectedError(err error) bool {
 	return slices.ContainsFunc([]error{

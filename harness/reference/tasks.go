@@ -58,9 +58,9 @@ func (t *Target) runAdminTask(
 	case task == harness.TaskMisuse:
 		return t.sendInvalidRequests(ctx, c, n)
 	case task == harness.TaskRotate && end:
-		return t.rotateCredentials(ctx, c, n, harness.Issue)
+		return t.rotateCredentials(ctx, c, n, harness.IssueCredentials)
 	case task == harness.TaskRotate:
-		return t.rotateCredentials(ctx, c, n, harness.Trust)
+		return t.rotateCredentials(ctx, c, n, harness.TrustNewCA)
 	case end:
 		return t.restoreArchives(ctx, c, n)
 	}

@@ -30,7 +30,7 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 		return st
 	}
 
-	target := NewTarget().On(harness.StoreOptions{TombstoneInterval: time.Second})
+	target := NewTarget().WithOptions(harness.StoreOptions{TombstoneInterval: time.Second})
 	for _, c := range []struct {
 		name string
 		all  statusByNode
@@ -100,7 +100,7 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 }
 
 func TestNoTombstoneWaitIfCollectionIsOff(t *testing.T) {
-	target := NewTarget().On(harness.StoreOptions{})
+	target := NewTarget().WithOptions(harness.StoreOptions{})
 	if got := target.updateTombstoneWait(statusByNode{"n1": statusAt(10, 1, 0), "n2": statusAt(10, 1, 0)}); got != "" ||
 		target.tombstoneWait.searchedEnough {
 		t.Errorf("got %q, looked %t; want no reason and false", got, target.tombstoneWait.searchedEnough)

@@ -47,8 +47,8 @@ func openReleaseDisks(name string) (fs.FS, error) {
 	return zip.NewReader(bytes.NewReader(b), int64(len(b)))
 }
 
-// copyReleaseDisk copies a node's files from a release's disks to dir. It does nothing if dir exists or
-// the release has no files for the node.
+// copyReleaseDisk copies a node's files from a release's disks to dir. It does nothing if dir
+// exists or the release has no files for the node.
 func copyReleaseDisk(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	all, err := openReleaseDisks(release)
 	if err != nil {

@@ -25,7 +25,7 @@ func runOnStoredData(t *testing.T, disks, audit string) (flaws []harness.Flaw) {
 		ctx, o := t.Context(), harness.StoreOptions{Partitions: 16, Release: disks}
 		fresh, _ := Simulate(sim.Options{}, o)
 		o.Release = audit
-		store := NewSeededTarget(sim.Names(0)).On(o)
+		store := NewSeededTarget(sim.WriteIDSource(0)).WithOptions(o)
 		c, err := fresh()
 		must(err)
 		must(c.Start(ctx))

@@ -164,7 +164,7 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 	draw(o.Routed, func() { o.Routed = true })
 
 	// Batched reads would race for the single hedged request that is allowed.
-	draw(o.Hedged || o.Together, func() { o.Hedged = true })
+	draw(o.Hedged || o.BatchesRequests, func() { o.Hedged = true })
 	batch, admission := 1+r.IntN(8), []time.Duration{-1, 5 * time.Millisecond}[r.IntN(2)]
 	draw(o.BatchKeys > 0, func() { o.BatchKeys = batch })
 	draw(o.Admission != 0, func() { o.Admission = admission })
@@ -196,7 +196,7 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 	raised := []*int{&o.R, &o.W, new(int)}[r.IntN(3)]
 	draw(o.R+o.W > 0, func() { *raised = Replicas })
 	grows := r.IntN(3) == 0
-	draw(o.Grown || o.Release != "" || o.NoAntiEntropy || !grows, func() { o.Grown = true })
+	draw(o.GrowsFromOneNode || o.Release != "" || o.NoAntiEntropy || !grows, func() { o.GrowsFromOneNode = true })
 	batchBytes := 1 << r.IntN(12)
 	draw(o.BatchBytes > 0, func() { o.BatchBytes = batchBytes })
 	return o
@@ -218,7 +218,7 @@ func adaptToInterventions(seed uint64, drawn, given harness.StoreOptions) harnes
 	drawn.Release = given.Release
 
 	mayGrow := given.Release == "" && !given.NoAntiEntropy
-	drawn.Grown = given.Grown || mayGrow && faultAspect.rand(seed).IntN(2) == 0
+	drawn.GrowsFromOneNode = given.GrowsFromOneNode || mayGrow && faultAspect.rand(seed).IntN(2) == 0
 	return drawn
 }
 

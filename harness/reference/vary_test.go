@@ -29,10 +29,10 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
 		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
 		"TombstoneGrace", "Bucket", "Durability", "TransferRate", "Upgrading", "Release",
-		"RequestsMax", "R", "W", "Grown", "BatchBytes",
+		"RequestsMax", "R", "W", "GrowsFromOneNode", "BatchBytes",
 	} {
 		least := seeds / 8
-		if name == "Grown" { // rarer, because it excludes Release
+		if name == "GrowsFromOneNode" { // rarer, because it excludes Release
 			least = seeds / 12
 		}
 		if n := set[name]; n < least || n > seeds*3/4 {
@@ -51,7 +51,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 		MemtableBytes: 1 << 20, CacheBytes: 1 << 20, CheckInterval: 1, HintBytes: 1, HintRate: 1,
 		Partitions: 1, Routed: true, Hedged: true, FlushAfter: 1, BatchKeys: 1, Admission: 1,
 		TombstoneGrace: 1, Bucket: "n=1", Durability: "all", TransferRate: 1, Upgrading: true,
-		RequestsMax: 1, R: 1, W: 1, Grown: true, BatchBytes: 1,
+		RequestsMax: 1, R: 1, W: 1, GrowsFromOneNode: true, BatchBytes: 1,
 	}
 	for seed := range uint64(20) {
 		if got := randomizeStoreOptions(seed, want); got != want {

@@ -46,7 +46,7 @@ func withCommonCheckers(own []harness.Checker) []harness.Checker {
 	all := append(slices.Clone(own), replica.Progress())
 	for i, c := range all {
 		if slices.Contains(responseCheckers, c.Name()) {
-			all[i] = checker.Outliving(c)
+			all[i] = checker.ExceptKeysOnLostDisks(c)
 		}
 	}
 	return all
@@ -63,7 +63,8 @@ func WorkloadNames() (names []string) {
 	return names
 }
 
-// PassingWorkloadNames lists the workloads that a correct store passes, which leaves out the controls.
+// PassingWorkloadNames lists the workloads that a correct store passes, which leaves out the
+// controls.
 func PassingWorkloadNames() (names []string) {
 	for _, w := range Workloads() {
 		if !w.Control {

@@ -102,8 +102,8 @@ func WriteSummarySection(w io.Writer, title, verdict, body, details string) erro
 // runTitle returns a run's name in a list of runs.
 func runTitle(res harness.Result) string {
 	name := cmp.Or(res.Plan.Suite, "history")
-	if res.Plan.World != "" {
-		name += " on " + describeBackend(res.Plan.World)
+	if res.Plan.Backend != "" {
+		name += " on " + describeBackend(res.Plan.Backend)
 	}
 	return plaintext.Line(name)
 }

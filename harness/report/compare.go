@@ -45,7 +45,7 @@ func ComparableFigures(res harness.Result) []Figure {
 		{"faults", p.Nemesis},
 		{"seeded bug", p.Mutant},
 		{"store", storeNameWithVersion(p)},
-		{"cluster", describeBackend(p.World)},
+		{"cluster", describeBackend(p.Backend)},
 		{"nodes", strconv.Itoa(len(p.Nodes))},
 		{"clients", strconv.Itoa(p.Concurrency)},
 		{"load", p.Time.String()},

@@ -15,7 +15,7 @@ type CoverageRow struct {
 	Kind     string `json:"kind"`
 	Name     string `json:"name"` // the fault's variant; "*" if the whole kind was skipped
 	Workload string `json:"workload"`
-	World    string `json:"world"`
+	Backend  string `json:"world"`
 	Store    string `json:"store,omitempty"` // empty for the reference store
 	// Installed counts the faults that were verified to be injected, active and healed.
 	Installed int `json:"installed"`
@@ -30,19 +30,19 @@ func CountFaultCoverage(runs []harness.Result) []CoverageRow {
 	type slot struct{ kind, name, workload, world, store string }
 	rows := make(map[slot]*CoverageRow)
 	row := func(p harness.Plan, kind, name string) *CoverageRow {
-		s := slot{kind, name, p.Workload, p.World, ""}
+		s := slot{kind, name, p.Workload, p.Backend, ""}
 		if p.ThirdParty() {
 			s.store = p.Target
 		}
 		if rows[s] == nil {
-			rows[s] = &CoverageRow{Kind: kind, Name: name, Workload: p.Workload, World: p.World, Store: s.store}
+			rows[s] = &CoverageRow{Kind: kind, Name: name, Workload: p.Workload, Backend: p.Backend, Store: s.store}
 		}
 		return rows[s]
 	}
 
 	for _, res := range runs {
 		for _, f := range injectedAndPlannedFaults(res) {
-			if r := row(res.Plan, f.Fault.Kind, f.Fault.Name); f.Evidence.Proven() {
+			if r := row(res.Plan, f.Fault.Kind, f.Fault.Name); f.Evidence.IsVerified() {
 				r.Installed++
 			} else {
 				r.Indeterminate++
@@ -62,7 +62,7 @@ func CountFaultCoverage(runs []harness.Result) []CoverageRow {
 
 	slices.SortFunc(out, func(a, b CoverageRow) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name),
-			cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.World, b.World), cmp.Compare(a.Store, b.Store))
+			cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.Backend, b.Backend), cmp.Compare(a.Store, b.Store))
 	})
 	return out
 }
@@ -77,7 +77,7 @@ func WriteFaultCoverage(w io.Writer, rows []CoverageRow) error {
 		sum.Indeterminate += r.Indeterminate
 		sum.Skipped += r.Skipped
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\n",
-			r.Kind, r.Name, r.Workload, r.World, r.Store, r.Installed, r.Indeterminate, r.Skipped, r.Why)
+			r.Kind, r.Name, r.Workload, r.Backend, r.Store, r.Installed, r.Indeterminate, r.Skipped, r.Why)
 	}
 
 	_, _ = fmt.Fprintf(t, "all\t\t\t\t\t%d\t%d\t%d\t\n", sum.Installed, sum.Indeterminate, sum.Skipped)

@@ -16,7 +16,7 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 		return harness.Fault{ID: id, Kind: kind, Name: name}
 	}
 	run := func(workload string, records ...harness.FaultRecord) harness.Result {
-		res := harness.Result{Plan: harness.Plan{Workload: workload, World: "sim"}, Faults: records}
+		res := harness.Result{Plan: harness.Plan{Workload: workload, Backend: "sim"}, Faults: records}
 		for _, f := range records {
 			res.Plan.Schedule = append(res.Plan.Schedule, f.Fault)
 		}
@@ -37,14 +37,14 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 		Evidence: proven,
 	})
 
-	other.Plan.Target, other.Plan.Terms.Promise = "etcd", harness.Linearizable
+	other.Plan.Target, other.Plan.Terms.Model = "etcd", harness.Linearizable
 	want := []CoverageRow{
-		{Kind: "disk", Name: "*", Workload: "register", World: "sim", Skipped: 1, Why: "no tracer"},
-		{Kind: "kill", Name: "one", Workload: "cart", World: "sim", Installed: 1, Indeterminate: 1},
-		{Kind: "kill", Name: "one", Workload: "register", World: "sim", Installed: 1},
-		{Kind: "kill", Name: "one", Workload: "register", World: "sim", Store: "etcd", Installed: 1},
-		{Kind: "packet", Name: "narrow", Workload: "register", World: "sim", Skipped: 1, Why: "no queue"},
-		{Kind: "pause", Name: "one", Workload: "cart", World: "sim", Indeterminate: 1},
+		{Kind: "disk", Name: "*", Workload: "register", Backend: "sim", Skipped: 1, Why: "no tracer"},
+		{Kind: "kill", Name: "one", Workload: "cart", Backend: "sim", Installed: 1, Indeterminate: 1},
+		{Kind: "kill", Name: "one", Workload: "register", Backend: "sim", Installed: 1},
+		{Kind: "kill", Name: "one", Workload: "register", Backend: "sim", Store: "etcd", Installed: 1},
+		{Kind: "packet", Name: "narrow", Workload: "register", Backend: "sim", Skipped: 1, Why: "no queue"},
+		{Kind: "pause", Name: "one", Workload: "cart", Backend: "sim", Indeterminate: 1},
 	}
 
 	got := CountFaultCoverage([]harness.Result{a, b, other})

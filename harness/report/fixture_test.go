@@ -269,7 +269,7 @@ func (f *fixture) result() harness.Result {
 
 	return harness.Result{
 		Plan: harness.Plan{
-			Suite: "cart", Workload: "cart", Nemesis: "partition,pause", World: "docker",
+			Suite: "cart", Workload: "cart", Nemesis: "partition,pause", Backend: "docker",
 			Target: "cartwheel", Seed: 4711,
 			Nodes: fixtureNodes, Concurrency: 10, Time: 30 * time.Second, Schedule: plan,
 			Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2},

@@ -47,7 +47,7 @@ func claimClass(c harness.ClaimResult) harness.Verdict {
 // classLabel returns how a class is shown to people.
 func classLabel(class string) string {
 	if class == "found" {
-		return harness.Plan{Control: true}.Word(harness.Invalid)
+		return harness.Plan{Control: true}.VerdictText(harness.Invalid)
 	}
 	return class
 }
@@ -144,7 +144,7 @@ func injectedAndPlannedFaults(res harness.Result) []harness.FaultRecord {
 // lists.
 func countVerifiedFaults(res harness.Result) (verified, planned int) {
 	for _, f := range res.Faults {
-		if f.Evidence.Proven() {
+		if f.Evidence.IsVerified() {
 			verified++
 		}
 	}

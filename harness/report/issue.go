@@ -86,7 +86,7 @@ func (i Issue) writeSetup(b *strings.Builder) {
 	}
 
 	guarantee := strings.Join(slices.Compact(slices.Sorted(slices.Values(violated))), ", ")
-	if says := p.Terms.Says; says != "" && !strings.HasPrefix(says, guarantee) {
+	if says := p.Terms.Guarantee; says != "" && !strings.HasPrefix(says, guarantee) {
 		guarantee += ", as part of " + says
 	} else {
 		guarantee = cmp.Or(says, guarantee)
@@ -111,7 +111,7 @@ func (i Issue) writeSetup(b *strings.Builder) {
 		item("Seeded bug", i.escapeInline(p.Mutant))
 	}
 
-	item("Cluster", i.escapeInline(FormatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.World)+")"))
+	item("Cluster", i.escapeInline(FormatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.Backend)+")"))
 	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d have an "+
 		"unknown outcome", i.escapeInline(p.Workload), FormatCount(p.Concurrency, "client", "clients"), p.Time,
 		s.OK, s.Fail, s.Info))
@@ -218,7 +218,7 @@ func (i Issue) writeFaults(b *strings.Builder) {
 	var lines []string
 	for _, f := range i.Result.Faults {
 		e, note := f.Evidence, ""
-		if !e.Proven() {
+		if !e.IsVerified() {
 			note = " (not verified)"
 		}
 		lines = append(lines, plaintext.Line(fmt.Sprintf("%s  %.3f to %.3f s  %s%s",
@@ -243,7 +243,7 @@ func (i Issue) writeReproduction(b *strings.Builder) {
 	}
 
 	i.writeCodeBlock(b, "sh", i.Command)
-	if !harness.Simulated(i.Result.Plan.World) {
+	if !harness.Simulated(i.Result.Plan.Backend) {
 		b.WriteString("\nThis repeats the operations and the faults, but not their timing. " +
 			"Add `--count 10` to see how often it fails.\n")
 	}

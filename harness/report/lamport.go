@@ -78,9 +78,9 @@ var messageKinds = []struct{ what, class, label string }{
 	{trace.HandOff, "handoff", "hand-off"},
 	{trace.Read, "read", "replica read"},
 	{trace.Repair, "repair", "read repair"},
-	{trace.Entropy, "entropy", "anti-entropy"},
+	{trace.AntiEntropy, "entropy", "anti-entropy"},
 	{trace.Ping, "noise", "pings, digests"},
-	{trace.Look, "noise", ""},
+	{trace.Inspect, "noise", ""},
 }
 
 // drawLamportDiagram draws the messages around the first anomaly or, in a run without one, around a
@@ -158,13 +158,13 @@ func (l *lamportDiagram) selectItemsToDraw(lines []trace.Line) {
 	after := map[string]bool{} // RPCs that start after the diagram's end
 	for _, m := range lines {
 		switch {
-		case m.Event == trace.Left, m.Time > to:
+		case m.Event == trace.Omitted, m.Time > to:
 		case m.Event != trace.Message: // keep earlier events too: a node may already be dead
 			l.events = append(l.events, m)
 		case m.Ended < from:
 		case after[m.Call], m.Kind == trace.Request && m.Time > l.focus.Stop:
 			after[m.Call] = true
-		case m.Key == l.focus.Key && m.What != trace.Look:
+		case m.Key == l.focus.Key && m.What != trace.Inspect:
 			near = append(near, l.newArrow(m))
 		case m.Key == "" && len(noise) < backgroundMessagesMax && m.Time >= from && m.Ended <= to:
 			noise = append(noise, messageArrow{Line: m, noise: true})
@@ -352,7 +352,7 @@ func (l *lamportDiagram) omissionNote(lines []trace.Line) string {
 		fmt.Fprintf(&b, "%s not drawn. ", more)
 	}
 	for _, m := range lines {
-		if m.Event == trace.Left {
+		if m.Event == trace.Omitted {
 			fmt.Fprintf(&b, "The file is truncated: %s. ", m.Detail)
 		}
 	}
@@ -382,7 +382,7 @@ func (l *lamportDiagram) legend() []messageKindToggle {
 	}
 
 	for _, r := range l.arrows {
-		if r.noise && r.What == trace.Entropy {
+		if r.noise && r.What == trace.AntiEntropy {
 			add("noise", "", 1)
 		}
 	}

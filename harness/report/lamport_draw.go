@@ -197,7 +197,7 @@ func (l *lamportDiagram) drawArrow(r messageArrow) {
 	x1, x2 := l.laneX(r, r.From), l.laneX(r, r.To)
 	y1 := l.timeY(r.Time)
 	classes := []string{"m", r.class(), r.Kind}
-	if r.Fate == trace.Ignored {
+	if r.Outcome == trace.Ignored {
 		classes = append(classes, "late")
 	}
 	if !r.Arrived() {
@@ -273,7 +273,7 @@ func (l *lamportDiagram) arrowTooltip(r messageArrow) string {
 	}
 
 	fmt.Fprintf(&b, "; sent %s, %s after %s",
-		formatInstant(r.Time), describeDelivery(r.Fate), formatDuration(r.Ended-r.Time))
+		formatInstant(r.Time), describeDelivery(r.Outcome), formatDuration(r.Ended-r.Time))
 	if r.Tries > 1 {
 		fmt.Fprintf(&b, " and %d transmissions", r.Tries)
 	}

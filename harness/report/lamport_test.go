@@ -51,7 +51,7 @@ func newStaleRead() *staleReadRun {
 	s.message("a", trace.Client, trace.Request, "Put", "c0", "n1", 10, 12, v1)
 	s.message("b", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n2", 13, 15, v1)
 	s.message("b", trace.Replicate, trace.Reply, "ReplicaMerge", "n2", "n1", 16, 18, nil)
-	s.message("c", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n3", 13, 900, v1).Fate = trace.Lost
+	s.message("c", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n3", 13, 900, v1).Outcome = trace.Lost
 	s.message("a", trace.Client, trace.Reply, "Put", "n1", "c0", 18, 20, v1)
 	s.message("d", trace.Client, trace.Request, "Get", "c1", "n3", 30, 33, nil)
 	s.message("d", trace.Client, trace.Reply, "Get", "n3", "c1", 36, 40, nil)
@@ -61,7 +61,7 @@ func newStaleRead() *staleReadRun {
 	s.lines = append(
 		s.lines,
 		trace.Line{Event: trace.Kill, Node: "n2", Time: 35 * milli, Ended: 35 * milli},
-		trace.Line{Event: trace.Left, Detail: "3 of 12 lines were left out"},
+		trace.Line{Event: trace.Omitted, Detail: "3 of 12 lines were left out"},
 	)
 
 	f1 := harness.Fault{
@@ -92,7 +92,7 @@ func (s *staleReadRun) message(
 ) *trace.Line {
 	s.lines = append(s.lines, trace.Line{
 		Event: trace.Message, Call: call, What: what, Kind: kind, Method: method, From: from,
-		To: to, Key: "k", Fate: trace.Delivered,
+		To: to, Key: "k", Outcome: trace.Delivered,
 		Time: time.Duration(sent) * milli, Ended: time.Duration(ended) * milli, Versions: vs,
 	})
 	return &s.lines[len(s.lines)-1]

@@ -16,7 +16,7 @@ import (
 
 func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 	checked := func(n int) harness.Finding {
-		return finding.Collect(finding.Terms{}).Among(n).Finding("some gets", nil, nil)
+		return finding.Collect(finding.Terms{}).WithCases(n).Finding("some gets", nil, nil)
 	}
 	measured := func(f harness.Finding) harness.Finding {
 		c := batch.NewWholeChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
@@ -34,7 +34,8 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 			all := []harness.Result{{Verdict: harness.Valid, Findings: []harness.Finding{f}}}
 			var summary, xml strings.Builder
 			dir := t.TempDir()
-			written := errors.Join(WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all), Write(dir, all[0], batch.Of(nil)))
+			written := errors.Join(WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all),
+				Write(dir, all[0], batch.Of(nil)))
 			page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 			if err := errors.Join(written, err); err != nil {
 				t.Fatal(err)

@@ -106,7 +106,8 @@ func TestPagesInABrowser(t *testing.T) {
 	t.Run("job", func(t *testing.T) {
 		page := open(t, IndexFile)
 		page.Expect(`text("h1")`, "failed 1 passed, 1 failed.")
-		page.Expect(`text("#failures h3, .specs tbody th, .specs td")`, "FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
+		page.Expect(`text("#failures h3, .specs tbody th, .specs td")`,
+			"FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
 		page.ExpectHostileText()
 		page.ExpectIntactPage()
 

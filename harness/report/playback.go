@@ -48,7 +48,7 @@ var playbackOutcomes = []harness.Kind{harness.OK, harness.Fail, harness.Info}
 // newPlayback returns nil for a history that has nothing to animate.
 func (a *analysis) newPlayback() *playbackData {
 	p := &playbackData{
-		Live:      len(a.res.Phases) == 0 && a.res.Plan.World != "",
+		Live:      len(a.res.Phases) == 0 && a.res.Plan.Backend != "",
 		SoFar:     a.res.SoFar,
 		Nodes:     slices.Clone(a.res.Plan.Nodes),
 		Every:     1 + a.requestCount/playbackRequestsMax,

@@ -111,7 +111,7 @@ func TestRowOfAScanShowsItsListing(t *testing.T) {
 func TestFinalReadsOfThirdPartyStoresAreNotCalledReplicas(t *testing.T) {
 	f := newFixture()
 	res := f.result()
-	for _, res.Plan.Terms.Promise = range []harness.ConsistencyModel{"", "siblings"} {
+	for _, res.Plan.Terms.Model = range []harness.ConsistencyModel{"", "siblings"} {
 		_, html := writeReport(t, res, f.lines)
 		throughNodes := res.Plan.ThirdParty()
 		if strings.Contains(html, "an ordinary read through one node") != throughNodes ||

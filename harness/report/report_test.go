@@ -276,7 +276,7 @@ func TestFindingsPrecedeTheTimelineAndAreGrouped(t *testing.T) {
 func TestPageOmitsSiblingsForStoreWithoutThem(t *testing.T) {
 	f := newFixture()
 	res := f.result()
-	res.Plan.Terms.Promise, res.Events = "eventual", nil
+	res.Plan.Terms.Model, res.Events = "eventual", nil
 	res.Findings = res.Findings[1:2]
 	res.Findings[0].Anomalies[0].Story = []string{"It was lost."}
 	for i, op := range f.lines {
@@ -344,7 +344,7 @@ func TestTextContainsAllSections(t *testing.T) {
 
 // A report must say if a bug was seeded, so that nobody takes it for a real one.
 func TestSeededBugIsNamed(t *testing.T) {
-	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{Suite: "cart", World: "sim", Mutant: "M48"}}
+	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{Suite: "cart", Backend: "sim", Mutant: "M48"}}
 	dir := t.TempDir()
 	var told strings.Builder
 	if err := errors.Join(Write(dir, res, batch.Of(nil)), WriteText(&told, res)); err != nil {

@@ -61,7 +61,7 @@ func (a *analysis) faultRows() []faultRow {
 			Target:      faultTarget(w.Fault),
 			Planned:     formatSpan(w.Fault.Start, w.Fault.Stop),
 			Actual:      "never injected",
-			Proven:      w.Evidence.Proven(),
+			Proven:      w.Evidence.IsVerified(),
 		}
 
 		switch {

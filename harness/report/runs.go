@@ -177,7 +177,7 @@ func newRunListPage(root string, runs []runRow, only string) runListPage {
 
 		l.Figures = append(l.Figures, values)
 		s := &sections[0]
-		if r.Plan.MustFind() {
+		if r.Plan.ExpectsViolation() {
 			s = &sections[1]
 		}
 

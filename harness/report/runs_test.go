@@ -15,7 +15,7 @@ import (
 func exampleResult(suite string, seed uint64, control bool) harness.Result {
 	res := harness.Result{
 		Plan: harness.Plan{
-			Suite: suite, Workload: suite, Nemesis: "partition", World: "sim", Seed: seed,
+			Suite: suite, Workload: suite, Nemesis: "partition", Backend: "sim", Seed: seed,
 			Time: 30 * time.Second, Control: control, Read: harness.ReadOptions{R: 2},
 			Store: harness.StoreOptions{CheckInterval: time.Minute},
 		},
@@ -70,7 +70,7 @@ func TestListOfRunsNeedsNoServer(t *testing.T) {
 	writeRunFolder(t, filepath.Join(dir, "b"), exampleResult("cart-lww", 2, true))
 	other := exampleResult(evil, 3, false)
 	other.Plan.Target, other.Plan.Terms = "olric", harness.Terms{
-		Promise: "eventual", Version: "0.7", Settings: map[string]string{"quorum": "2"},
+		Model: "eventual", Version: "0.7", Settings: map[string]string{"quorum": "2"},
 	}
 	writeRunFolder(t, filepath.Join(dir, "c"), other)
 	if err := WriteRunList(dir); err != nil {

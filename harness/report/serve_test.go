@@ -41,7 +41,7 @@ func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	at := time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
 	writeRunFolder(t, filepath.Join(root, "a"), harness.Result{
 		Plan: harness.Plan{
-			Suite: "cart", Workload: "cart", Nemesis: "partition", World: "sim",
+			Suite: "cart", Workload: "cart", Nemesis: "partition", Backend: "sim",
 			Seed: 7, Time: 30 * time.Second,
 		},
 		Verdict: harness.Valid, Reasons: []string{"nothing was <found>"}, Started: at,
@@ -49,7 +49,7 @@ func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	})
 
 	writeRunFolder(t, filepath.Join(root, "hunt", "M14", "b"), harness.Result{
-		Plan:    harness.Plan{Suite: "M14", Workload: "cart", World: "docker", Seed: 9},
+		Plan:    harness.Plan{Suite: "M14", Workload: "cart", Backend: "docker", Seed: 9},
 		Verdict: harness.Invalid, Started: at.Add(time.Hour),
 	})
 

@@ -19,7 +19,7 @@ func storeNameWithVersion(p harness.Plan) string {
 // third-party store, or the quorums and settings of the reference store.
 func storeOptions(p harness.Plan) string {
 	if t := p.Terms; p.ThirdParty() {
-		s := "model " + string(t.Promise)
+		s := "model " + string(t.Model)
 		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 			s += ", " + name + "=" + t.Settings[name]
 		}

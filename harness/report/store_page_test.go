@@ -20,7 +20,7 @@ func TestARunLinksThePageOfItsStore(t *testing.T) {
 	}
 	store.Doc = "<script>"
 	terms := harness.Terms{
-		Promise: harness.Linearizable, Version: "3.5.1",
+		Model: harness.Linearizable, Version: "3.5.1",
 		Settings: map[string]string{"reads": "serializable"},
 	}
 	res := harness.Result{Plan: harness.Plan{Target: "etcd", Terms: terms}}

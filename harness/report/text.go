@@ -68,7 +68,7 @@ func describeBackend(world string) string {
 func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, testing %s on %s, %s, %s, load %v, %s",
-		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p.World),
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p.Backend),
 		FormatCount(len(p.Nodes), "node", "nodes"),
 		FormatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
@@ -175,13 +175,13 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 
 	p, s := res.Plan, res.Stats
 	switch {
-	case p.World == "" && p.Suite != "":
+	case p.Backend == "" && p.Suite != "":
 		t.line("checked as %s: %s, %v", p.Suite, FormatCount(p.Concurrency, "client", "clients"), p.Time)
 	case p.Suite == "":
 		t.line("the plan is not known; the history shows %s, %s, load %v",
 			FormatCount(len(p.Nodes), "node", "nodes"), FormatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
-		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p.World), p.Seed,
+		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p.Backend), p.Seed,
 			FormatCount(len(p.Nodes), "node", "nodes"), FormatCount(p.Concurrency, "client", "clients"),
 			p.Time, storeOptions(p))
 	}
@@ -269,7 +269,7 @@ func (t *textWriter) writeFaults(faults []harness.FaultRecord) {
 	t.line("faults:")
 	for _, f := range faults {
 		proof := "verified"
-		if !f.Evidence.Proven() {
+		if !f.Evidence.IsVerified() {
 			proof = "NOT VERIFIED"
 		}
 

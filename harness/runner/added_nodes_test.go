@@ -19,7 +19,7 @@ func TestAddedNodeIsOnTheLargerSide(t *testing.T) {
 				t.Errorf("%v became %v, want %v", f.Links, got, want)
 			}
 		}
-		check(harness.Fault{Nodes: side, Links: grudge.Off(old, side)}, grudge.Off(grown, side))
+		check(harness.Fault{Nodes: side, Links: grudge.LinksAcross(old, side)}, grudge.LinksAcross(grown, side))
 		check(harness.Fault{Links: grudge.All(old)}, grudge.All(grown))
 	}
 }

@@ -32,7 +32,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if o.Progress != nil {
 		s := verdict.CountCompletions(h)
 		show := func(note string) {
-			o.Progress(Progress{Phase: Judging, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
+			o.Progress(Progress{Phase: Checking, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
 		}
 		show(fmt.Sprintf("checking %d history lines", h.Len()))
 		checking = batch.WithProgressFunc(checking, show)
@@ -41,8 +41,8 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	a := assessRun(checking, rec.Plan, o.Workload, h, budget)
 	a.Started, a.Dir = rec.Started, rec.Dir
 	a.KeepAnnounced(rec.announced.All(), h)
-	if rec.Trouble != nil {
-		a.AddTrouble(troubleKind(ctx, rec.Trouble, h), rec.Trouble.Error())
+	if rec.Err != nil {
+		a.AddTrouble(troubleKind(ctx, rec.Err, h), rec.Err.Error())
 	}
 
 	res := a.Decide()

@@ -35,7 +35,7 @@ func (r *runState) finalOptions() final.Options {
 	o := r.opts
 	options := final.Options{
 		Workload: o.Workload, Target: o.Target, Cluster: o.Cluster, Connect: o.Connect,
-		Stream:   func(name string) *rand.Rand { return Stream(o.Seed, name) },
+		Stream:   func(name string) *rand.Rand { return RandomStream(o.Seed, name) },
 		Observed: o.Recovery == Observed,
 
 		OpTimeout: o.OpTimeout, ClientStartLimit: r.clientStartTimeout(), StopLimit: o.StopLimit,

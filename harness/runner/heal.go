@@ -29,7 +29,7 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 		healing = ctx
 	}
 
-	if !harness.Simulated(r.recording.Plan.World) {
+	if !harness.Simulated(r.recording.Plan.Backend) {
 		// A simulation needs no policy that cuts retries short, because virtual time costs nothing.
 		f.RestartPolicy = &harness.RestartPolicy{
 			Limit:       r.healRetryTimeLimit(f),
@@ -119,7 +119,8 @@ func (r *loadPhase) healRetryTimeLimit(f harness.Fault) time.Duration {
 
 // recoveryLimit returns how long a node that has been started may wait for its peers.
 func (r *loadPhase) recoveryLimit() time.Duration {
-	return min(r.opts.StartLimit, max(restartExitTolerance, r.opts.ConvergeLimit)+r.opts.Workload.Terms.Pace.Notice)
+	notice := r.opts.Workload.Terms.TimeLimits.Notice
+	return min(r.opts.StartLimit, max(restartExitTolerance, r.opts.ConvergeLimit)+notice)
 }
 
 // throttleOnLongRecovery slows the clients down, until done is called, once recoveries have doubled

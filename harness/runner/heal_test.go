@@ -87,7 +87,7 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 		}
 		res, h, err := fx.run(t)
 		if took := h[len(h)-1].Time; err != nil || took > 40*time.Second || c.starts > 12 ||
-			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid || !res.Faults[0].Evidence.Proven() {
+			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid || !res.Faults[0].Evidence.IsVerified() {
 			t.Errorf(
 				"got error %v and %d starts in %v, want at most 12 in 40 s, one verified fault and no valid run: %s",
 				err, c.starts, took, joinReasons(res))

@@ -9,7 +9,7 @@ import (
 
 func TestKeySetListsEachKeyOnceAndInOrder(t *testing.T) {
 	const seed = 1
-	random := Stream(seed, "keys")
+	random := RandomStream(seed, "keys")
 
 	var set keySet
 	want := map[string]bool{"": true}

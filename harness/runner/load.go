@@ -79,7 +79,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	s := &scheduler{
 		loadPhase:      r,
 		gen:            gen,
-		rand:           Stream(r.opts.Seed, "generator"),
+		rand:           RandomStream(r.opts.Seed, "generator"),
 		results:        make(chan workerResult),
 		lastInvocation: -1,
 		homeNodes:      r.initialClientNodes(),
@@ -129,7 +129,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 // package interrupt. A simulation cannot wait for anything outside of its virtual time.
 func (r *loadPhase) endLoadOnRequest(ctx context.Context) (stop func() bool) {
 	load := ctx
-	if !harness.Simulated(r.recording.Plan.World) {
+	if !harness.Simulated(r.recording.Plan.Backend) {
 		load = interrupt.BeginLoad(ctx)
 	}
 
@@ -162,7 +162,7 @@ func (r *loadPhase) endLoadEarly(kind harness.DoubtKind, cause string) {
 func (r *loadPhase) workloadSetup() harness.Setup {
 	return harness.Setup{
 		Nodes: r.initialClientNodes(), Concurrency: r.opts.Concurrency,
-		Time: r.opts.Time, Rate: r.opts.Rate, Seed: Stream(r.opts.Seed, "setup").Uint64(),
+		Time: r.opts.Time, Rate: r.opts.Rate, Seed: RandomStream(r.opts.Seed, "setup").Uint64(),
 	}
 }
 

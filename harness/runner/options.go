@@ -137,7 +137,7 @@ const (
 // Phases of [Progress] that do not occur in a history.
 const (
 	Starting harness.Phase = "start" // the cluster is starting
-	Judging  harness.Phase = "judge" // checkers run
+	Checking harness.Phase = "judge" // checkers run
 )
 
 // Progress is a snapshot of a run.

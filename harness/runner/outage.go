@@ -22,7 +22,7 @@ func (r *loadPhase) endLoadOnTotalOutage(ctx context.Context) (stop func()) {
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
-	limit := max(r.opts.ConvergeLimit, 2*uptime.AllowedRecoveryTime(r.opts.Workload.Terms.Pace))
+	limit := max(r.opts.ConvergeLimit, 2*uptime.AllowedRecoveryTime(r.opts.Workload.Terms.TimeLimits))
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		s := &r.recoveries

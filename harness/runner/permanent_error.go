@@ -48,7 +48,7 @@ func (r *runState) allNodesFailPermanently(ctx context.Context, waitingSince tim
 	if storeerror.IsMissingSchema(text) {
 		limit = missingDataPermanentAfter
 	}
-	if text == "" || p.probed < p.since+limit+r.opts.Workload.Terms.Pace.Notice {
+	if text == "" || p.probed < p.since+limit+r.opts.Workload.Terms.TimeLimits.Notice {
 		return false
 	}
 
@@ -67,7 +67,7 @@ func (r *runState) sharedPermanentError(ctx context.Context) string {
 		if err == nil {
 			return ""
 		}
-		if texts = append(texts, storeerror.OwnWords(err)); storeerror.CommonPermanentError(texts...) == "" {
+		if texts = append(texts, storeerror.TextWithoutPrefix(err)); storeerror.CommonPermanentError(texts...) == "" {
 			return ""
 		}
 	}

@@ -178,7 +178,7 @@ func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
 		o := &fx.options
 		o.Nemesis.(*joiningStore).boots = 6 * time.Second
 		o.Recovery = runner.Observed
-		o.Workload.Terms.Pace.Tombstones = 3 * time.Second
+		o.Workload.Terms.TimeLimits.Tombstones = 3 * time.Second
 		o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}
 		res, _, err := fx.run(t)
 		if err != nil {

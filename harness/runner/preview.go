@@ -138,7 +138,7 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	}
 
 	for _, a := range certain {
-		if !state.announcedKinds[a.Kind] && !r.recording.Plan.MustFind() {
+		if !state.announcedKinds[a.Kind] && !r.recording.Plan.ExpectsViolation() {
 			r.announceViolation(a)
 		}
 		state.announcedKinds[a.Kind] = true

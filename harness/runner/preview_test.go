@@ -36,7 +36,7 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 		var reported []string
 		o.Planned = func(_ harness.Plan, at string) { dir = at }
 		o.Progress = func(p runner.Progress) {
-			if p.Phase == runner.Judging {
+			if p.Phase == runner.Checking {
 				res, _ := runner.Stored(dir)
 				stored = res.SoFar
 			} else if p.SoFar != "" && !slices.Contains(reported, p.SoFar) {

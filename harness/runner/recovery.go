@@ -56,7 +56,7 @@ type faultRecovery struct {
 // for, so that they take one node down at a time.
 func (s *recoveryTracker) selectFaultsToAwait(p harness.Plan, all bool) {
 	other := func(f harness.Fault) bool { return !f.EndsProcesses() }
-	all = all || !harness.Simulated(p.World) && !slices.ContainsFunc(p.Schedule, other)
+	all = all || !harness.Simulated(p.Backend) && !slices.ContainsFunc(p.Schedule, other)
 	for _, f := range p.Schedule {
 		if all || f.Upgrade {
 			s.all = append(s.all, &faultRecovery{id: f.ID, planned: f.Stop, done: make(chan struct{})})

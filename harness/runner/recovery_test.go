@@ -79,7 +79,7 @@ func runWithSlowRestarts(
 	}
 
 	for _, f := range res.Faults {
-		if !f.Evidence.Proven() || f.Evidence.Healed+2*time.Second > res.Phases[1].Start {
+		if !f.Evidence.IsVerified() || f.Evidence.Healed+2*time.Second > res.Phases[1].Start {
 			t.Errorf("%s, in a load until %v: %+v; want it verified, and healed at least 2s before the end",
 				f.Fault.ID, res.Phases[1].Start, f.Evidence)
 		}

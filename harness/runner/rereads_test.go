@@ -36,7 +36,7 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 		o, nodes := &fx.options, fx.cluster.Nodes()
 		o.Nemesis, o.Schedule = &nemesis.Partition{}, []harness.Fault{{
 			ID: "f1", Kind: nemesis.PartitionKind, Name: "isolate", Start: start, Stop: stop,
-			Links: grudge.Off(nodes, nodes[4:]),
+			Links: grudge.LinksAcross(nodes, nodes[4:]),
 		}}
 
 		o.Time, o.Rate, o.Workload.Rereads = 8*time.Second, 0, true

@@ -36,7 +36,7 @@ type resourceDemand struct{ memory, disk int64 }
 // estimateDemand estimates what the run needs if its load has this size and this number of keys.
 func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) resourceDemand {
 	rounds := 1
-	if r.opts.Workload.Unsettled != nil {
+	if r.opts.Workload.UnconvergedKeys != nil {
 		rounds++
 	}
 	if r.opts.Workload.CrashReads {
@@ -50,7 +50,7 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 	}
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
-	} else if w := r.opts.Workload; w.Unsettled != nil && !w.UnsettledPerKey {
+	} else if w := r.opts.Workload; w.UnconvergedKeys != nil && !w.UnconvergedPerKey {
 		d.memory *= 2 // the final reads load the history too, and the workload may keep it
 	}
 	return d
@@ -67,7 +67,7 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 
 	isAcrossKeys := func(e harness.Event) bool { return !e.PerKey }
 	switch {
-	case w.Unsettled != nil && !w.UnsettledPerKey, slices.ContainsFunc(w.Events, isAcrossKeys):
+	case w.UnconvergedKeys != nil && !w.UnconvergedPerKey, slices.ContainsFunc(w.Events, isAcrossKeys):
 		return "the workload"
 	case !r.callerWillConclude:
 		return "the run"

@@ -39,9 +39,10 @@ func (s *scheduler) reassignThreadsToMembers() {
 
 // rosterIfMembersChange returns the target if clients have to follow its members in this run, or
 // else nil.
-func (r *runState) rosterIfMembersChange() harness.Roster {
+func (r *runState) rosterIfMembersChange() harness.MemberLister {
 	changes := func(f harness.Fault) bool { return f.Does(harness.ChangesMembers) }
-	if roster, ok := r.opts.Target.(harness.Roster); ok && slices.ContainsFunc(r.recording.Plan.Schedule, changes) {
+	if roster, ok := r.opts.Target.(harness.MemberLister); ok &&
+		slices.ContainsFunc(r.recording.Plan.Schedule, changes) {
 		return roster
 	}
 	return nil
@@ -68,7 +69,7 @@ func (r *runState) initialClientNodes() []harness.NodeID {
 
 // members returns the nodes that may have copies now.
 func (r *runState) members() []harness.NodeID {
-	if roster, ok := r.opts.Target.(harness.Roster); ok {
+	if roster, ok := r.opts.Target.(harness.MemberLister); ok {
 		return roster.Members(r.opts.Cluster)
 	}
 	return r.initialClientNodes()

@@ -34,7 +34,7 @@ type Recording struct {
 	Started time.Time
 	Epoch   time.Time // the beginning of the load, by the run's clock
 	History []harness.Op
-	Trouble error // why the run did not finish normally; nil if it did
+	Err     error // why the run did not finish normally; nil if it did
 	// Attach adds further files to the run's folder before the report is made; optional.
 	Attach func(res harness.Result, h []harness.Op) error
 
@@ -77,7 +77,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	err := o.validate()
 	if err == nil && o.Nemesis != nil {
 		if a, ok := o.Nemesis.(harness.TargetAware); ok {
-			a.Meet(o.Target)
+			a.SetTarget(o.Target)
 		}
 		err = o.Nemesis.Check(o.Cluster)
 	}
@@ -113,7 +113,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	}
 
 	r.progress.start(o.Progress)
-	r.recording.Trouble = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Mask)
+	r.recording.Err = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Mask)
 	r.recording.Epoch = *r.epoch.Load()
 	r.progress.stop()
 
@@ -126,7 +126,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	if r.parsed.close != nil {
 		err = errors.Join(err, r.parsed.close())
 	}
-	return r.recording, errors.Join(r.recording.Trouble, err)
+	return r.recording, errors.Join(r.recording.Err, err)
 }
 
 // buildPlan makes the plan of the run, with its faults. Only the operations are drawn later.
@@ -135,7 +135,7 @@ func buildPlan(o Options) harness.Plan {
 		Suite:       o.Suite,
 		Workload:    o.Workload.Name,
 		Nemesis:     "none",
-		World:       o.Cluster.World(),
+		Backend:     o.Cluster.World(),
 		Target:      o.Target.Name(),
 		Seed:        o.Seed,
 		Nodes:       o.Cluster.Nodes(),
@@ -160,7 +160,7 @@ func buildPlan(o Options) harness.Plan {
 			p.Skipped = s.Skipped()
 		}
 		if p.Schedule == nil && o.Script == nil {
-			p.Schedule = o.Nemesis.Plan(Stream(o.Seed, "schedule"), slices.Clone(p.Nodes), o.Time)
+			p.Schedule = o.Nemesis.Plan(RandomStream(o.Seed, "schedule"), slices.Clone(p.Nodes), o.Time)
 		}
 	}
 	return p
@@ -280,8 +280,8 @@ func (r *runState) provisionalResult() harness.Result {
 func (r *runState) runPhases(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 
-	note := "starting " + r.recording.Plan.World
-	if r.recording.Plan.World == "elsewhere" { // the nodes of package fixed already run
+	note := "starting " + r.recording.Plan.Backend
+	if r.recording.Plan.Backend == "elsewhere" { // the nodes of package fixed already run
 		note = "waiting for the nodes at the given addresses"
 	}
 	r.progress.enterPhase(Starting, r.opts.StartLimit, note)

@@ -158,7 +158,7 @@ func TestLateFaultGetsMinimumDuration(t *testing.T) {
 			}
 			e := res.Faults[0].Evidence
 			held, want := e.Healed-e.Injected, min(lasts/2, 2*time.Second)
-			if !e.Proven() || held < want || held > want+time.Second || e.Injected < 10*time.Second {
+			if !e.IsVerified() || held < want || held > want+time.Second || e.Injected < 10*time.Second {
 				t.Errorf("planned for %v: active from %v for %v, want %v; %+v", lasts, e.Injected, held, want, e)
 			}
 		})
@@ -220,7 +220,7 @@ func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 		}
 
 		for _, f := range res.Faults {
-			if !f.Evidence.Proven() || f.Ops == 0 || f.Evidence.Injected < f.Fault.Start ||
+			if !f.Evidence.IsVerified() || f.Ops == 0 || f.Evidence.Injected < f.Fault.Start ||
 				f.Evidence.Healed < f.Fault.Stop {
 				t.Errorf("fault %+v, want it verified, with operations, and no earlier than planned", f)
 			}
@@ -365,15 +365,15 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 			name: "lost writes although a fault was not verified", bugs: storeBugs{forgets: true},
 			verdict: harness.Invalid,
 			defects: func(fx *fake.Defects) {
-				fx.MendIdle = true
+				fx.MendNoop = true
 			}, reason: "an acknowledged write is missing",
 		},
 		{
-			name: "partitions have no effect", defects: func(fx *fake.Defects) { fx.CutIdle = true },
+			name: "partitions have no effect", defects: func(fx *fake.Defects) { fx.CutNoop = true },
 			verdict: harness.Unknown, reason: "(partition ",
 		},
 		{
-			name: "pauses have no effect", defects: func(fx *fake.Defects) { fx.PauseIdle = true },
+			name: "pauses have no effect", defects: func(fx *fake.Defects) { fx.PauseNoop = true },
 			verdict: harness.Unknown, reason: "is not paused",
 		},
 		{
@@ -489,7 +489,7 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 				fx := newFixture(tt.bugs, 14)
 				fx.options.Time = 15 * time.Second
 				if tt.defects != nil {
-					fx.cluster.Break(tt.defects)
+					fx.cluster.SetDefects(tt.defects)
 				}
 				if tt.change != nil {
 					tt.change(&fx.options)
@@ -525,7 +525,7 @@ func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 			trouble error
 			want    harness.Verdict
 		}{{nil, harness.Valid}, {errors.New("sync history: disk full"), harness.Unknown}} {
-			rec.Trouble = c.trouble
+			rec.Err = c.trouble
 			res, err := runner.Conclude(t.Context(), fx.options, rec)
 			if err != nil || res.Verdict != c.want || c.trouble != nil && res.Reasons[0] != c.trouble.Error() {
 				t.Errorf("trouble %v: got %v, %s, want %s:\n%s", c.trouble, err, res.Verdict, c.want, joinReasons(res))
@@ -547,7 +547,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 		}
 	})
 
-	rec.Trouble = errors.New("sync history: disk full")
+	rec.Err = errors.New("sync history: disk full")
 	before, err := runner.Conclude(t.Context(), fx.options, rec)
 	if err != nil {
 		t.Fatal(err)
@@ -555,7 +555,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 
 	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
 	after, _, err := runner.CheckDir(t.Context(), rec.Dir, find, time.Minute)
-	if err != nil || after.Verdict != harness.Unknown || after.Reasons[0] != rec.Trouble.Error() ||
+	if err != nil || after.Verdict != harness.Unknown || after.Reasons[0] != rec.Err.Error() ||
 		joinReasons(after) != joinReasons(before) {
 		t.Errorf("got %v, %s:\n%s\nwant\n%s", err, after.Verdict, joinReasons(after), joinReasons(before))
 	}
@@ -787,7 +787,7 @@ func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 		if running, _ := fx.cluster.Running(); running || !fx.cluster.Healthy() {
 			t.Fatalf("running %t, healed %t; want stopped and healed", running, fx.cluster.Healthy())
 		}
-		if len(res.Faults) != 1 || !res.Faults[0].Evidence.Proven() || res.Stats.OK < 100 {
+		if len(res.Faults) != 1 || !res.Faults[0].Evidence.IsVerified() || res.Stats.OK < 100 {
 			t.Fatalf("faults %+v, %+v; want one verified fault and 100 successes", res.Faults, res.Stats)
 		}
 
@@ -857,7 +857,7 @@ func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 			fx.store.mu.Lock()
 			fx.store.bugs.forgets = false
 			fx.store.mu.Unlock()
-			_, _ = fx.store.Quiet(t.Context(), fx.cluster, nil)
+			_, _ = fx.store.PendingWork(t.Context(), fx.cluster, nil)
 		})
 
 		res, h, err := fx.run(t)
@@ -1063,7 +1063,7 @@ func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 		}
 
 		if phases[harness.Load] < 60 || phases[runner.Starting] == 0 ||
-			phases[runner.Judging] != 1 || struck != len(res.Faults) || active == 0 {
+			phases[runner.Checking] != 1 || struck != len(res.Faults) || active == 0 {
 			t.Fatalf("phases %v, %d injections of %d, %d active; "+
 				"want a start, at least 60 of load, one check, all injections, and some active",
 				phases, struck, len(res.Faults), active)
@@ -1115,10 +1115,10 @@ type planEchoChecker struct{ plan harness.Plan }
 
 func (e planEchoChecker) Name() string { return "echo" }
 
-func (e planEchoChecker) Brief(p harness.Plan) harness.Checker { return planEchoChecker{p} }
+func (e planEchoChecker) WithPlan(p harness.Plan) harness.Checker { return planEchoChecker{p} }
 
 func (e planEchoChecker) Check(context.Context, []harness.Op) harness.Finding {
-	f := harness.Finding{Verdict: harness.Valid, Summary: e.plan.World}
+	f := harness.Finding{Verdict: harness.Valid, Summary: e.plan.Backend}
 	if e.plan.Read.R != 7 {
 		f.Verdict = harness.Invalid
 	}
@@ -1126,13 +1126,13 @@ func (e planEchoChecker) Check(context.Context, []harness.Op) harness.Finding {
 }
 
 func TestCheckerReceivesThePlan(t *testing.T) {
-	p := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 7}}
+	p := harness.Plan{Backend: "sim", Read: harness.ReadOptions{R: 7}}
 	w := harness.Workload{Checkers: []harness.Checker{planEchoChecker{}}}
 	f := runner.Check(t.Context(), p, w, nil, time.Second).Findings
 	if len(f) != 1 || f[0].Verdict != harness.Valid || f[0].Summary != "sim" {
 		t.Errorf("got %+v, want what the plan says", f)
 	}
-	if got := w.Checkers[0].(planEchoChecker).plan; got.World != "" {
+	if got := w.Checkers[0].(planEchoChecker).plan; got.Backend != "" {
 		t.Errorf("the workload's own checker was changed: %+v", got)
 	}
 }

@@ -74,7 +74,7 @@ func (r *loadPhase) startCopySampling(ctx context.Context) (stop func()) {
 
 	s, over := &r.sampler, make(chan struct{})
 	s.queues, s.readBeforeCrash = make(map[harness.NodeID]chan sampleRequest), make(map[nodeCrash][]string)
-	s.rand = Stream(r.opts.Seed, "samples")
+	s.rand = RandomStream(r.opts.Seed, "samples")
 	var reading sync.WaitGroup
 	for _, n := range slices.Compact(
 		slices.Sorted(slices.Values(r.recording.Plan.Layout.ClientNodes(r.allClientNodes())))) {

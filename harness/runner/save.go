@@ -139,7 +139,7 @@ func (r *runState) saveLogs(ctx context.Context) {
 			continue
 		}
 		err := saveNodeOutput(ctx, fetcher.Logs, n, path)
-		if err == nil && harness.Simulated(r.recording.Plan.World) {
+		if err == nil && harness.Simulated(r.recording.Plan.Backend) {
 			err = monitor.WriteLineTimesForSimLog(path, *r.epoch.Load())
 		}
 		if err != nil {

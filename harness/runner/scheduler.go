@@ -31,8 +31,8 @@ type scheduler struct {
 	err            error // the first error, which ends the load
 
 	detachedRequests
-	homeNodes []harness.NodeID // the nodes that clients use
-	roster    harness.Roster   // nil if the membership is fixed
+	homeNodes []harness.NodeID     // the nodes that clients use
+	roster    harness.MemberLister // nil if the membership is fixed
 }
 
 // A workerRequest is a worker with its operation.

@@ -48,7 +48,7 @@ type Driver struct {
 // runScript is the load phase of a run with a script.
 func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 	d := &Driver{
-		load: r, ctx: ctx, planning: make(chan struct{}, 1), rand: Stream(r.opts.Seed, "schedule"),
+		load: r, ctx: ctx, planning: make(chan struct{}, 1), rand: RandomStream(r.opts.Seed, "schedule"),
 		idle: make(map[harness.NodeID][]*clientThread), heals: make(map[string]func()),
 		outcome: script.Outcome{LastOp: -1},
 	}

@@ -79,7 +79,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 }
 
 // exclusiveEffects are those of the kinds whose nemesis waits for the end of its previous fault.
-const exclusiveEffects = harness.SkewsClocks | harness.DisturbsDisk | harness.ChangesMembers | harness.RunsTask |
+const exclusiveEffects = harness.SkewsClocks | harness.ImpairsDisk | harness.ChangesMembers | harness.RunsTask |
 	harness.RunsUserCode
 
 func (d *Driver) checkFault(f harness.Fault) error {

@@ -130,8 +130,8 @@ func (s *store) ReadReplica(
 	return s.copyOf(n, key).reading(), nil
 }
 
-// Quiet does one round of anti-entropy.
-func (s *store) Quiet(_ context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
+// PendingWork does one round of anti-entropy.
+func (s *store) PendingWork(_ context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	if s.bugs.stuckLook {
 		<-s.stuck
 	}

@@ -72,7 +72,7 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			res, _, err := fx.run(t)
 			restarts := []any{}
 			for _, f := range res.Faults {
-				restarts = append(restarts, f.Fault.ID, f.Fault.Kind, f.Fault.Nodes, f.Evidence.Proven())
+				restarts = append(restarts, f.Fault.ID, f.Fault.Kind, f.Fault.Nodes, f.Evidence.IsVerified())
 			}
 
 			crashed := false

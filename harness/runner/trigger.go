@@ -115,7 +115,7 @@ func (r *loadPhase) healTimeAfterMemberChange(ctx context.Context, f harness.Fau
 // held up the change.
 func (r *loadPhase) revertTimeAfterTombstones(f harness.Fault, stop time.Duration) time.Duration {
 	const deleting = 2 * time.Second
-	lifetime := r.opts.Workload.Terms.Pace.Tombstones
+	lifetime := r.opts.Workload.Terms.TimeLimits.Tombstones
 	if !f.Does(harness.ChangesMembers) || lifetime == 0 || lifetime > f.Stop-f.Start ||
 		!slices.ContainsFunc(r.recording.Plan.Schedule, waitsForDataTransfer) {
 		return stop

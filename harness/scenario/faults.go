@@ -51,7 +51,7 @@ func (c *Cluster) draw(words string, nodes []harness.NodeID) (f harness.Fault) {
 
 // kindOnCluster replaces a power loss by a kill in a simulation, where every kill is a power loss.
 func (c *Cluster) kindOnCluster(kind string) string {
-	if kind == nemesis.PowerKind && harness.Simulated(c.session.driver.Plan().World) {
+	if kind == nemesis.PowerKind && harness.Simulated(c.session.driver.Plan().Backend) {
 		return nemesis.KillKind
 	}
 	return kind
@@ -70,7 +70,7 @@ func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 	f.Kind, f.Name = c.kindOnCluster(f.Kind), cmp.Or(f.Name, "scripted")
 	f.Nodes = slices.Compact(slices.Sorted(slices.Values(f.Nodes)))
 	if f.Does(harness.BlocksLinks) && len(f.Links) == 0 {
-		if f.Links = grudge.Off(c.Nodes(), f.Nodes); len(f.Links) == 0 {
+		if f.Links = grudge.LinksAcross(c.Nodes(), f.Nodes); len(f.Links) == 0 {
 			s.Refusef("a partition of %v needs nodes on both sides; the cluster has %v", f.Nodes, c.Nodes())
 		}
 	}

@@ -74,7 +74,7 @@ func (s *Session) stopIfOfEarlierScript() {
 // reportForgottenGoroutine fails the test if a goroutine of the script is still in a test file
 // after the run. A simulation notices that by itself.
 func (s *Session) reportForgottenGoroutine() (hasReported bool) {
-	if harness.Simulated(s.driver.Plan().World) || s.framework.Report == nil {
+	if harness.Simulated(s.driver.Plan().Backend) || s.framework.Report == nil {
 		return false
 	}
 

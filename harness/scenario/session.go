@@ -230,7 +230,7 @@ func (s *Session) call(what string, do func()) {
 	}
 	defer s.endCall()
 
-	if harness.Simulated(s.driver.Plan().World) {
+	if harness.Simulated(s.driver.Plan().Backend) {
 		time.Sleep(1 + time.Duration(crc32.ChecksumIEEE([]byte(what)))%callDelayMax)
 		if !s.claimInstant() {
 			s.Refusef("two goroutines make the same call at the same instant, so the simulation would not " +

@@ -40,7 +40,7 @@ type StopRules struct {
 func (h Hunt) Plan() hunt.Plan {
 	return hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.WorkerFlags,
-		Least: h.verdictRules().Least, Budget: h.Stop.Budget, FailFast: h.Stop.FailFast,
+		SeedsPerEventMin: h.verdictRules().SeedsPerEventMin, Budget: h.Stop.Budget, FailFast: h.Stop.FailFast,
 	}
 }
 
@@ -61,8 +61,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		shrinking := h.Search
 		shrinking.ShrinkDir, shrinking.SeedTimeLimit = claim.Scratch, shrinkTimeoutFactor*h.SeedTimeLimit
 		return hunt.RunPart(ctx, &p, hunt.Options{
-			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save,
-			Say: h.Progressf,
+			Run: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save,
+			Progressf: h.Progressf,
 		})
 	})
 	return p, err

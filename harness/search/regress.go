@@ -106,7 +106,7 @@ func (r RegressionRunner) caseFromStoredRun(dir, anomaly string) (c repro.Case, 
 	if err != nil {
 		return c, res, err
 	}
-	if launch.Simulated(res.Plan.World) || res.Plan.Repeat == "" {
+	if launch.Simulated(res.Plan.Backend) || res.Plan.Repeat == "" {
 		return c, res, errors.New("only a run of the command on real nodes can be saved; " +
 			"other runs are repeated by their seed")
 	}

@@ -39,7 +39,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 			return t.Failures == 0 || s.KeepGoing
 		},
 		Progress: func() {
-			_, failures := t.Word(harness.Unknown)
+			_, failures := t.VerdictText(harness.Unknown)
 			s.Progressf("  %d of %s, %.0f per minute, %s",
 				t.Seeds, formatSeedCount(s.Seeds), float64(t.Seeds)/time.Since(begin).Minutes(), failures)
 		},
@@ -49,7 +49,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 		Plan: hunt.Plan{Seeds: s.Seeds}, Verdict: t.Verdict(s.verdictRules(), err == nil), Tally: *t,
 		Groups: all.Groups, Took: time.Since(begin),
 	}
-	if never := t.Never(s.verdictRules()); len(never) > 0 {
+	if never := t.MissingEvents(s.verdictRules()); len(never) > 0 {
 		r.Problems = []string{"the search is inconclusive, because a required event occurred in no seed: " +
 			strings.Join(never, "; ")}
 	}
@@ -63,7 +63,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 
 func (s Search) printSummary(r *hunt.Result, ranTwice int, cpu time.Duration) {
 	t := r.Tally
-	word, failures := t.Word(r.Verdict)
+	word, failures := t.VerdictText(r.Verdict)
 	s.Print("%s: %s: %d valid, %d unknown, %s; %d ran twice",
 		word, formatSeedCount(t.Seeds), t.Valid, t.Unknown, failures, ranTwice)
 	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {

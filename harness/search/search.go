@@ -65,11 +65,11 @@ func (s Settings) Check(ctx context.Context, first uint64) error {
 func (s Settings) cluster() string {
 	switch {
 	case s.GRPC:
-		return sim.WorldGRPC
+		return sim.BackendGRPC
 	case s.Ties:
-		return sim.WorldTies
+		return sim.BackendTies
 	}
-	return sim.World
+	return sim.Backend
 }
 
 // When settings vary, one seed in grpcEvery uses real gRPC, which takes twice as long.
@@ -89,8 +89,8 @@ func (s Settings) JobForSeed(seed uint64) launch.Job {
 			j.Nemesis = reference.NemesesForClusterSize(j.Nemesis, j.Nodes)
 		}
 	}
-	if varies && j.Cluster == sim.World && seed%grpcEvery == grpcEvery-1 {
-		j.Cluster = sim.WorldGRPC
+	if varies && j.Cluster == sim.Backend && seed%grpcEvery == grpcEvery-1 {
+		j.Cluster = sim.BackendGRPC
 	}
 	return j
 }
@@ -114,15 +114,15 @@ func (s Search) repeatCommand(seed uint64) string {
 	return j.CommandLine()
 }
 
-// SeedsPerEventMin is the value of hunt.Rules.Least for a search over all workloads. In such a
-// search only a few seeds run each workload, so all of those seeds may lack a required event by
-// chance.
+// SeedsPerEventMin is the value of hunt.Rules.SeedsPerEventMin for a search over all workloads. In
+// such a search only a few seeds run each workload, so all of those seeds may lack a required event
+// by chance.
 const SeedsPerEventMin = 5
 
 func (s Search) verdictRules() hunt.Rules {
 	r := hunt.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
-		r.Least = SeedsPerEventMin
+		r.SeedsPerEventMin = SeedsPerEventMin
 	}
 	return r
 }

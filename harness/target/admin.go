@@ -76,13 +76,13 @@ func (f *targetFile) adminCommands() thirdparty.Admin {
 	}
 
 	a.Membership = thirdparty.Membership{
-		Least:   f.Least,
-		Members: membershipCommand(m.Members),
-		Settled: membershipCommand(m.Settled),
-		Add:     membershipCommand(m.Add),
-		Join:    membershipCommand(m.Join),
-		Leave:   membershipCommand(m.Leave),
-		Remove:  membershipCommand(m.Remove),
+		MembersMin: f.Least,
+		Members:    membershipCommand(m.Members),
+		Settled:    membershipCommand(m.Settled),
+		Add:        membershipCommand(m.Add),
+		Join:       membershipCommand(m.Join),
+		Leave:      membershipCommand(m.Leave),
+		Remove:     membershipCommand(m.Remove),
 	}
 
 	for name, h := range f.Hooks {

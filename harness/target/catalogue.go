@@ -55,9 +55,9 @@ func Split(name string) (store, version string) {
 	return name[:i], name[i+1:]
 }
 
-// Named returns a built-in third-party store, or the store that a file describes. A name with a slash or a dot
-// is taken for a file. A version may follow after a colon: a tag of the store's image, or a version
-// of its Go module.
+// Named returns a built-in third-party store, or the store that a file describes. A name with a
+// slash or a dot is taken for a file. A version may follow after a colon: a tag of the store's
+// image, or a version of its Go module.
 func Named(name string) (Store, error) {
 	if name == harness.ReferenceStoreName {
 		return Store{}, fmt.Errorf("%s is the reference store, which has no target file", name)

@@ -63,7 +63,8 @@ func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 		"Nodes [riak@a] are currently down.\nNo transfers active":  false,
 		"Transfers failed, see log for details\nActive Transfers:": false,
 	} {
-		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent("n1", oneNode, nil)...)
+		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'",
+			builtinStore(t, "riak").Quiescent("n1", oneNode, nil)...)
 		if (err == nil) != want {
 			t.Errorf("%q: got %q, %v; want success: %t", text, out, err, want)
 		}

@@ -67,7 +67,7 @@ func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims,
 		AtomicConditions: p.parseBool("atomic-conditions", f.AtomicConditions),
 		Replication:      r,
 		Listings: harness.Listings{
-			Promise: p.parseModel("listings.promises", f.Listings.Promises),
+			Model:   p.parseModel("listings.promises", f.Listings.Promises),
 			Ordered: p.parseBool("listings.ordered", f.Listings.Ordered),
 			Rows:    p.parseBool("listings.rows", f.Listings.Rows),
 
@@ -96,7 +96,7 @@ func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims,
 	p.require(!r.Sloppy || r.WPerZone == 0 && !c.LocalQuorum, "replication.sloppy",
 		"sloppy quorums promise neither w-per-zone nor local-quorum")
 	const sloppy = "sloppy quorums need not overlap, so they do not promise %s: write %s"
-	listed := c.Listings.Promise
+	listed := c.Listings.Model
 	p.require(!r.Sloppy || !model.HasQuorum(), "promises", sloppy, model, model.Base())
 	p.require(!r.Sloppy || !listed.HasQuorum(), "listings.promises", sloppy, listed, listed.Base())
 	return c, p.fieldProblems

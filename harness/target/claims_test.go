@@ -21,7 +21,7 @@ func TestClaimsFollowSettings(t *testing.T) {
 		settings := thirdparty.DefaultSettings(s.Settings)
 		settings["level"] = level
 		c, err := s.Claims(settings)
-		if got := fmt.Sprintf("%s %d %s", c.Model, c.Replication.W, c.Listings.Promise); got != want {
+		if got := fmt.Sprintf("%s %d %s", c.Model, c.Replication.W, c.Listings.Model); got != want {
 			t.Errorf("level %s: got %q, %v; want %q", level, got, err, want)
 		}
 	}

@@ -45,7 +45,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 				"transfers b": {"not found", 127},
 			},
 		} {
-			got, err := s.Connect(engine.Session{Shell: shell}).(harness.Quiescer).Quiet(t.Context(), c, nil)
+			got, err := s.Connect(engine.Session{Shell: shell}).(harness.Quiescer).PendingWork(t.Context(), c, nil)
 			if err != nil {
 				got = err.Error()
 			}

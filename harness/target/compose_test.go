@@ -101,7 +101,8 @@ prepare: ["curl -u me:twelve db"]
 `
 
 	s, err := parseTargetFile("f.yaml", "/", "", []byte(text))
-	if _, unset := s.SecretValues(); err != nil || !strings.Contains(fmt.Sprint(unset), "export CARTWHEEL_SECRET_SEED=") {
+	if _, unset := s.SecretValues(); err != nil ||
+		!strings.Contains(fmt.Sprint(unset), "export CARTWHEEL_SECRET_SEED=") {
 		t.Fatalf("without the variable: %v, %v", err, unset)
 	}
 

@@ -15,7 +15,8 @@ func TestDamageFieldIsParsedAndValidated(t *testing.T) {
 	}
 	s, err := read(`{files: ["*.log", wal/*], nodes: 2, survives: [rollback, empty]}`)
 	want := docker.Damage{Files: []string{"*.log", "wal/*"}, Nodes: 2, Survives: []string{"rollback", "wipe"}}
-	if err != nil || !reflect.DeepEqual(s.Damage, want) || !reflect.DeepEqual(s.Pods.Options(engine.Session{}).Damage, want) {
+	if err != nil || !reflect.DeepEqual(s.Damage, want) ||
+		!reflect.DeepEqual(s.Pods.Options(engine.Session{}).Damage, want) {
 		t.Errorf("got %+v, %v; want %+v", s.Damage, err, want)
 	}
 

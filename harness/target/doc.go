@@ -5,7 +5,7 @@
 // particular store. [Named] returns a built-in store, or the one in a user's file.
 //
 // Clients use a [thirdparty.Protocol]: the user's client program, or a built-in protocol from the
-// folder client. Each call makes one attempt, as for every [harness.Client]. The harness cannot read
-// the replicas of such a store, so at the end of a run it reads every key through a client of each
-// node.
+// folder client. Each call makes one attempt, as for every [harness.Client]. The harness cannot
+// read the replicas of such a store, so at the end of a run it reads every key through a client of
+// each node.
 package target

@@ -164,8 +164,8 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r engine.Session)
 		Data:   f.Data,
 		Direct: f.Direct,
 		Custom: &docker.Custom{
-			User:      f.User,
-			MainAlone: f.Pauses == "main",
+			User:          f.User,
+			PauseMainOnly: f.Pauses == "main",
 			Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
 				p := at(n, all, settings)
 				for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
@@ -186,7 +186,7 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r engine.Session)
 
 	o.Damage = f.Damage.options()
 	if f.Restart != "" && f.Restart != "no" {
-		o.Custom.RestartFor = r.Terms.Pace.Startup
+		o.Custom.RestartFor = r.Terms.TimeLimits.Startup
 	}
 	if f.Entrypoint != nil { // an empty one removes the image's
 		o.Custom.Entrypoint = at.commandRenderer(f.Entrypoint, settings)

@@ -52,8 +52,8 @@ var _ thirdparty.LoginProtocol = (*securableProtocol)(nil)
 
 func (s *securableProtocol) LoginSettings() []string { return s.settings }
 
-// Able also reports invalid settings, so that they end a run before it starts.
-func (s *securableProtocol) Able(_ context.Context, h thirdparty.Hello) (harness.Abilities, error) {
+// Abilities also reports invalid settings, so that they end a run before it starts.
+func (s *securableProtocol) Abilities(_ context.Context, h thirdparty.Hello) (harness.Abilities, error) {
 	_, err := s.cachedLogin(h)
 	able := s.abilities
 	for _, setting := range slices.Sorted(maps.Keys(s.functionsBySetting)) {

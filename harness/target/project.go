@@ -57,7 +57,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		o := f.containerOptions(r)
 		if project != nil {
 			own, first := *project, project.Services[0]
-			own.Startup = r.Terms.Pace.Startup
+			own.Startup = r.Terms.TimeLimits.Startup
 			o.Project, o.Image, o.Port, o.Data = &own, first.Config.Image, first.Port, first.Data
 		}
 		return o
@@ -84,7 +84,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		return s, nil
 	}
 
-	s.Pods.Trial = func(ctx context.Context, r engine.Session, complete func(*docker.Options)) error {
+	s.Pods.TrialStart = func(ctx context.Context, r engine.Session, complete func(*docker.Options)) error {
 		images, err := loaded.PrepareImages(ctx)
 		if err != nil {
 			return err

@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness/target/thirdparty"
 )
 
-// parseRepair returns the mode that the words of the field repair stand for, and the name of a hook if
-// they are one. Any other single word must be a path, so that a misspelled mode is not run.
+// parseRepair returns the mode that the words of the field repair stand for, and the name of a hook
+// if they are one. Any other single word must be a path, so that a misspelled mode is not run.
 func parseRepair[H any](
 	words []string, hooks map[string]H, settings map[string]string,
 ) (mode harness.RepairMode, hook string, err error) {

@@ -19,7 +19,8 @@ func TestOnlyAddsThatRewriteAValueMayBeLost(t *testing.T) {
 		{"alternator", "isolation", "always", false},
 	} {
 		hello := thirdparty.Hello{Settings: map[string]string{c.setting: c.value}}
-		if able, err := builtinProtocols()[c.protocol].Able(t.Context(), hello); err != nil || able.Rewrites != c.want {
+		if able, err := builtinProtocols()[c.protocol].Abilities(t.Context(), hello); err != nil ||
+			able.Rewrites != c.want {
 			t.Errorf("%+v: got %+v, %v; want Rewrites = %v", c, able, err, c.want)
 		}
 	}

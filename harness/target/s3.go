@@ -31,9 +31,9 @@ func openS3(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	}), nil
 }
 
-// Able includes the conditional writes that the settings do not turn off.
-func (p s3Protocol) Able(ctx context.Context, h thirdparty.Hello) (harness.Abilities, error) {
-	able, err := p.securableProtocol.Able(ctx, h)
+// Abilities includes the conditional writes that the settings do not turn off.
+func (p s3Protocol) Abilities(ctx context.Context, h thirdparty.Hello) (harness.Abilities, error) {
+	able, err := p.securableProtocol.Abilities(ctx, h)
 	for _, c := range []struct{ setting, function string }{
 		{s3client.IfMatchSetting, harness.CAS}, {s3client.IfNoneMatchSetting, harness.PutIfAbsent},
 	} {

@@ -13,8 +13,9 @@ import (
 	"cartwheel/internal/yamlfile"
 )
 
-// SecretValues returns the passwords, tokens and keys that a user's target file contains or refers to,
-// which must be masked in all output. The error names the references whose variables are not set.
+// SecretValues returns the passwords, tokens and keys that a user's target file contains or refers
+// to, which must be masked in all output. The error names the references whose variables are not
+// set.
 func (s Store) SecretValues() ([]string, error) {
 	return slices.Clone(s.secrets.values), s.secrets.unsetErr
 }

@@ -43,8 +43,8 @@ type Store struct {
 	composeTargetFile *targetFile // its compose files, and what a target file adds to them
 }
 
-// TestCommand returns a command line that tests the store, with the extra arguments args. name is the
-// value of --target, already quoted for a shell.
+// TestCommand returns a command line that tests the store, with the extra arguments args. name is
+// the value of --target, already quoted for a shell.
 func (s Store) TestCommand(name, args string) string {
 	command := "cartwheel test"
 	if name != harness.ReferenceStoreName {
@@ -104,9 +104,9 @@ type Pods struct {
 	Composed bool
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
-	// Trial is set if the compose file leaves the nodes, their port or their data in doubt. It
+	// TrialStart is set if the compose file leaves the nodes, their port or their data in doubt. It
 	// starts them once; a store that is read afterwards has the result.
-	Trial func(ctx context.Context, r engine.Session, complete func(*docker.Options)) error
+	TrialStart func(ctx context.Context, r engine.Session, complete func(*docker.Options)) error
 }
 
 // Compose names compose files, and what cannot be inferred from them. See

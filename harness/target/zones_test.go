@@ -47,7 +47,7 @@ func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
 		settings["datacenters"] = c.datacenters
 		got, err := store.Claims(thirdparty.TemplateSettings(harness.Terms{Settings: settings, Zones: c.zones}))
 		r := got.Replication
-		if text := fmt.Sprintf("%s %s %t %d %d %d %s", got.Model, got.Listings.Promise, got.LocalQuorum,
+		if text := fmt.Sprintf("%s %s %t %d %d %d %s", got.Model, got.Listings.Model, got.LocalQuorum,
 			r.N, r.Zones, r.WPerZone, got.Availability); text != c.want || err != nil {
 			t.Errorf("%+v: got %s, %v; want %s", c, text, err, c.want)
 		}

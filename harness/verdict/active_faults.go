@@ -87,7 +87,7 @@ func attachFaultsToAnomalies(res harness.Result, h []harness.Op) {
 				a.Faults = faultsActiveDuring(spans, res.Faults, replicasAndCoordinators(*a, h))
 			}
 			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name || a.At != 0
-			cause.SetNearAndLaterFaults(a, spans, proved, faults, uptime.AllowedRecoveryTime(res.Plan.Terms.Pace))
+			cause.SetNearAndLaterFaults(a, spans, proved, faults, uptime.AllowedRecoveryTime(res.Plan.Terms.TimeLimits))
 		}
 	}
 }
@@ -149,7 +149,7 @@ func explainNonLinearizable(findings []harness.Finding, h []harness.Op) {
 	for i, f := range findings {
 		brief := label.WithoutExample(f.Summary, f)
 		for j := range f.Anomalies {
-			property.PrependMissedWriteStory(&f.Anomalies[j], h)
+			property.PrependMissedWriteExplanation(&f.Anomalies[j], h)
 		}
 		if label.WithoutExample(f.Summary, f) != brief {
 			// The summary quotes a sentence that no longer begins the explanation.

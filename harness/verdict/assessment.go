@@ -36,7 +36,7 @@ func Assess(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History,
 	malformedErr error, budget time.Duration, isWholeRun bool,
 ) *Assessment {
-	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
+	p.Terms.Guarantee = cmp.Or(w.Terms.Guarantee, p.Terms.Guarantee) // a stored run may have older wording
 	a := &Assessment{Result: WithHistorySummary(harness.Result{Plan: p, Findings: []harness.Finding{}}, h)}
 
 	h = withoutUnfinishedFinalReads(h)

@@ -19,7 +19,7 @@ func bypassedPartitionDoubts(res harness.Result) []string {
 	var nodes, clients, shaped tally
 	for _, r := range res.Faults {
 		if r.Fault.Shape != nil {
-			shaped.verified = shaped.verified || r.Fault.On != nil && r.Evidence.Proven()
+			shaped.verified = shaped.verified || r.Fault.On != nil && r.Evidence.IsVerified()
 			shaped.dropped += r.Evidence.Hit
 		}
 		planned := func(f harness.Fault) bool { return f.ID == r.Fault.ID }
@@ -30,7 +30,7 @@ func bypassedPartitionDoubts(res harness.Result) []string {
 		if slices.ContainsFunc(r.Fault.Links, harness.Link.OfClients) {
 			t = &clients
 		}
-		t.verified, t.dropped = t.verified || r.Evidence.Proven(), t.dropped+r.Evidence.Dropped
+		t.verified, t.dropped = t.verified || r.Evidence.IsVerified(), t.dropped+r.Evidence.Dropped
 	}
 
 	// Blocked connection attempts look like probes and are not counted, but operations then fail.

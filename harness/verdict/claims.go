@@ -31,7 +31,7 @@ func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 	}
 
 	terms := res.Plan.Terms
-	if terms.Repair == harness.RepairNever && slices.Contains(property.OfModel(terms.Promise), property.Convergence) {
+	if terms.Repair == harness.RepairNever && slices.Contains(property.OfModel(terms.Model), property.Convergence) {
 		all = append(all, claim.NotClaimed(string(property.Convergence)))
 	}
 

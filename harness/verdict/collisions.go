@@ -20,7 +20,7 @@ func separateClockCollisions(
 	ctx context.Context, res harness.Result, checkers []harness.Checker, h *batch.History, budget time.Duration,
 ) []harness.Finding {
 	objects := func(f harness.Finding) bool { return f.Verdict != harness.Valid }
-	keepsSiblings := res.Plan.ThirdParty() && res.Plan.Terms.Promise.Base() == harness.SiblingsKept
+	keepsSiblings := res.Plan.ThirdParty() && res.Plan.Terms.Model.Base() == harness.SiblingsKept
 	if !keepsSiblings || !slices.ContainsFunc(res.Findings, objects) {
 		return res.Findings
 	}

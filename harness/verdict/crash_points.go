@@ -27,7 +27,7 @@ func crashPointCoverageGaps(records []harness.FaultRecord) (doubts doubt.List, l
 			limits = append(limits, e.Untested...)
 		}
 
-		crashed = crashed || r.Fault.Point != nil && e.Proven()
+		crashed = crashed || r.Fault.Point != nil && e.IsVerified()
 		writesFiles = writesFiles || len(e.Passed) > 0
 		if r.Fault.Does(harness.AwaitsWrites) && e.Idle != "" {
 			idle = fmt.Sprintf("crash=%s had faults in which %s: try crash=each", r.Fault.Name, e.Idle)

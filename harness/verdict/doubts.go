@@ -85,7 +85,7 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 		}
 
 		switch e := records[i].Evidence; {
-		case e.Missed && len(e.Problems) == 1 && f.Does(harness.DropsUnsynced|harness.DisturbsDisk):
+		case e.Missed && len(e.Problems) == 1 && f.Does(harness.DropsUnsynced|harness.ImpairsDisk):
 			doubts.Add(doubt.DataNotReached, what+" was not verified: "+e.Problems[0])
 		case e.Missed && len(e.Problems) == 1:
 			doubts.Add(doubt.FaultWithoutTarget, what+" was not verified: "+e.Problems[0])
@@ -93,7 +93,7 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 			doubts.Add(doubt.FaultNotVerified, what+" was not verified: "+strings.Join(e.Problems, "; "))
 		case e.Injected > 0 && e.Healed == 0:
 			doubts.Add(doubt.FaultNotVerified, what+" was not healed")
-		case !e.Proven():
+		case !e.IsVerified():
 			doubts.Add(doubt.FaultNotVerified, what+" was not verified: no probe shows that it was active and then healed")
 		}
 	}
@@ -105,7 +105,7 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 func idleDiskDoubts(records []harness.FaultRecord) (doubts []string) {
 	for _, r := range records {
 		switch f := r.Fault; {
-		case !f.LeavesDamage() || !r.Evidence.Proven():
+		case !f.LeavesDamage() || !r.Evidence.IsVerified():
 		case r.Evidence.Idle == "":
 			return nil
 		default:

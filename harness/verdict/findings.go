@@ -27,7 +27,7 @@ func PassPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Ch
 	out := slices.Clone(checkers)
 	for i, c := range out {
 		if b, ok := c.(harness.PlanAware); ok {
-			out[i] = b.Brief(p)
+			out[i] = b.WithPlan(p)
 		}
 	}
 	return out
@@ -110,7 +110,7 @@ func minimizeCounterexamples(ctx context.Context, c harness.Checker, h *batch.Hi
 		return
 	}
 	if member, ok := c.(optional.IndexSharer); ok {
-		c = member.Alone()
+		c = member.WithOwnIndex()
 	}
 	if _, ok := c.(optional.MinimalExplainer); ok {
 		return

@@ -12,7 +12,7 @@ import (
 func powerLossCoverageGaps(records []harness.FaultRecord) (doubts, limits []string) {
 	tested, why := false, ""
 	for _, r := range records {
-		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.Proven() {
+		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.IsVerified() {
 			tested, limits = tested || e.Idle == "", append(limits, e.Untested...)
 			if len(e.Idle) > len(why) { // the longest reason says where the store writes
 				why = e.Idle

@@ -55,7 +55,7 @@ func roleFaultCoverage(role harness.ServiceRole, faults []harness.FaultRecord) h
 		if len(f.Nodes) > 0 {
 			f.Links = nil
 		}
-		if record.Evidence.Proven() && f.Name != harness.OwnCrash && slices.ContainsFunc(role.Nodes, f.Affects) {
+		if record.Evidence.IsVerified() && f.Name != harness.OwnCrash && slices.ContainsFunc(role.Nodes, f.Affects) {
 			hits++
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestLostWriteProvesNothingAfterTooManyLostDisks(t *testing.T) {
-	thirdParty := harness.Plan{Terms: harness.Terms{Promise: "quorum"}}
+	thirdParty := harness.Plan{Terms: harness.Terms{Model: "quorum"}}
 	for _, test := range []struct {
 		plan   harness.Plan
 		excess string

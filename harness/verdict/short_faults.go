@@ -17,11 +17,11 @@ func shortFaultRemarks(res harness.Result) []string {
 
 	var longest time.Duration
 	for _, r := range res.Faults {
-		if r.Fault.Does(noticeable) && r.Evidence.Proven() {
+		if r.Fault.Does(noticeable) && r.Evidence.IsVerified() {
 			longest = max(longest, r.Evidence.Healed-r.Evidence.Injected)
 		}
 	}
-	if !res.Plan.ThirdParty() || res.Plan.Terms.Pace.Notice > 0 || longest == 0 {
+	if !res.Plan.ThirdParty() || res.Plan.Terms.TimeLimits.Notice > 0 || longest == 0 {
 		return nil
 	}
 

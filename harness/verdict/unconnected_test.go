@@ -24,7 +24,7 @@ func TestUnconnectedNodesComeFirstInTheReasons(t *testing.T) {
 		}
 
 		res := harness.Result{Verdict: harness.Invalid, Reasons: []string{"stale"}}
-		res.Plan = harness.Plan{Target: "kv", Terms: harness.Terms{Promise: harness.EventuallyOne}}
+		res.Plan = harness.Plan{Target: "kv", Terms: harness.Terms{Model: harness.EventuallyOne}}
 		res.Reasons = append(unconnectedReasons(res, batch.Of(h)), res.Reasons...)
 		if !strings.HasPrefix(res.Reasons[0], want) {
 			t.Errorf("read through %q: got %q, want %q first", reader, res.Reasons, want)

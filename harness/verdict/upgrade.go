@@ -16,7 +16,7 @@ func mixedVersionCoverage(p harness.Plan, faults []harness.FaultRecord, h *batch
 	upgrades := make(map[harness.NodeID]harness.Evidence)
 	var restarts []time.Duration // each restart begins a new stage
 	for _, f := range faults {
-		if f.Fault.Upgrade && f.Evidence.Proven() {
+		if f.Fault.Upgrade && f.Evidence.IsVerified() {
 			restarts = append(restarts, f.Evidence.Healed)
 			for _, n := range f.Fault.Nodes {
 				upgrades[n] = f.Evidence

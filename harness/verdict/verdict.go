@@ -91,7 +91,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 			return unmetExpectationReasons(f)
 		}
 
-		violated := res.Plan.Terms.Says
+		violated := res.Plan.Terms.Guarantee
 		inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
 		onlyDiffer := slices.Contains(f.Properties, string(property.Convergence))
 		if violated == "" || len(f.Properties) == 0 || inZone || onlyDiffer {
@@ -110,7 +110,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 // validRunReasons returns the reasons of a valid run: a headline with the amount of evidence, the
 // claims that have held, and the claims that were not checked.
 func validRunReasons(res harness.Result) []string {
-	model := res.Plan.Terms.Says
+	model := res.Plan.Terms.Guarantee
 	var held, unchecked, unclaimed []string
 	checkers, whole := 0, len(res.NeverSucceeded) == 0
 	byChecker := make(map[string]harness.Finding)

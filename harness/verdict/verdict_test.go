@@ -16,7 +16,7 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 		Properties: []string{"no lost writes"},
 	}
 
-	terms := harness.Terms{Promise: "eventual", Says: "eventual consistency", Version: "0.7"}
+	terms := harness.Terms{Model: "eventual", Guarantee: "eventual consistency", Version: "0.7"}
 	for want, p := range map[string]harness.Plan{
 		"the history violated durability":         {},
 		"the reference store violated durability": {Target: "cartwheel"},
@@ -39,7 +39,7 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 
 func TestHeadlineOfAMixedRunNamesTheWorkloadOfItsCount(t *testing.T) {
 	res := harness.Result{Plan: harness.Plan{
-		Target: "olric", Workload: "register+unique", Terms: harness.Terms{Says: "eventual consistency"},
+		Target: "olric", Workload: "register+unique", Terms: harness.Terms{Guarantee: "eventual consistency"},
 	}}
 	for workload := range strings.SplitSeq(res.Plan.Workload, "+") {
 		res.Findings = append(res.Findings, harness.Finding{

@@ -33,7 +33,7 @@ func TestPermanent(t *testing.T) {
 func TestOwnWordsOmitThePrefixAndKeepSecretsMasked(t *testing.T) {
 	err := secret.Error(WithPrefix("at primary:80: ", errors.New("hunter2 is wrong")),
 		strings.NewReplacer("hunter2", "***").Replace)
-	if got, want := OwnWords(err), "*** is wrong"; got != want {
+	if got, want := TextWithoutPrefix(err), "*** is wrong"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

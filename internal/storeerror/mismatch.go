@@ -47,12 +47,12 @@ type lastingError struct{ error }
 
 func (e lastingError) Unwrap() error { return e.error }
 
-// MarkLasting marks the error of a node that takes a request, and fails it without a sign that a
+// MarkPermanent marks the error of a node that takes a request, and fails it without a sign that a
 // later one would succeed.
-func MarkLasting(err error) error { return lastingError{err} }
+func MarkPermanent(err error) error { return lastingError{err} }
 
-// IsLasting reports whether [MarkLasting] has marked an error.
-func IsLasting(err error) bool { return errors.As(err, new(lastingError)) }
+// IsMarkedPermanent reports whether [MarkPermanent] has marked an error.
+func IsMarkedPermanent(err error) bool { return errors.As(err, new(lastingError)) }
 
 var hangUpPattern = regexp.MustCompile(`(?i)\bEOF\b|reset|broken pipe|closed|hang up|empty reply|server preface`)
 

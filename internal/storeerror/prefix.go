@@ -16,9 +16,9 @@ func (e prefixedError) Unwrap() error { return e.err }
 // WithPrefix puts words of the harness before the error of a store.
 func WithPrefix(prefix string, err error) error { return prefixedError{prefix, err} }
 
-// OwnWords returns the text of an error without the words of [WithPrefix], which must not influence
-// its class.
-func OwnWords(err error) string {
+// TextWithoutPrefix returns the text of an error without the words of [WithPrefix], which must not
+// influence its class.
+func TextWithoutPrefix(err error) string {
 	var prefixed prefixedError
 	if errors.As(err, &prefixed) {
 		// The wrapped error's own text may have secrets, which an outer error masks.

@@ -118,8 +118,8 @@ func Groups(groups [][]harness.NodeID) []harness.Link {
 	return slices.Compact(sortLinks(links))
 }
 
-// Off lists the links between side and all other nodes, in both directions, sorted.
-func Off(nodes, side []harness.NodeID) []harness.Link {
+// LinksAcross lists the links between side and all other nodes, in both directions, sorted.
+func LinksAcross(nodes, side []harness.NodeID) []harness.Link {
 	rest := slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool {
 		return slices.Contains(side, n)
 	})

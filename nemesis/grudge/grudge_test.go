@@ -210,7 +210,7 @@ func TestGroupsBlockOnlyLinksBetweenGroups(t *testing.T) {
 	if !reflect.DeepEqual(view, want) {
 		t.Errorf("got %v, want %v", view, want)
 	}
-	off := Cut{Links: Off(nodes, nodes[:2]), Side: nodes[:2]}
+	off := Cut{Links: LinksAcross(nodes, nodes[:2]), Side: nodes[:2]}
 	if err := checkTwoSides(nodes, off, 2, 2); err != nil {
 		t.Error(err)
 	}

@@ -68,8 +68,8 @@ func (sh Shell) Damage(ctx context.Context, dir string, f harness.DiskFault) err
 	return err
 }
 
-// Mend repairs the last damaged file, unless it has changed since.
-func (sh Shell) Mend(ctx context.Context, dir string) error {
+// RepairFile repairs the last damaged file, unless it has changed since.
+func (sh Shell) RepairFile(ctx context.Context, dir string) error {
 	_, err := sh.Run(ctx, "", UndoDamageCommand(dir)...)
 	return err
 }

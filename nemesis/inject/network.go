@@ -21,9 +21,10 @@ type NetworkOptions struct {
 	Sites           []Site     // at least one
 	Port, AdminPort int        // as in [ClientPath]
 	Clients         netip.Addr // the clients' source address
-	// Knock attempts a connection to host:port from the Clients address, with a short timeout.
-	Knock  func(ctx context.Context, address string)
-	Logger *slog.Logger // default discards
+	// ProbeConnection attempts a connection to host:port from the Clients address, with a short
+	// timeout.
+	ProbeConnection func(ctx context.Context, address string)
+	Logger          *slog.Logger // default discards
 }
 
 // A Network partitions, shapes and probes the links between sites.
@@ -53,7 +54,7 @@ func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 		nodes[ids[i]] = w.nodeAt(site)
 	}
 
-	l := NewLinks(Options{Members: ids, Shapes: k.Shapes, Dial: o.Knock, Logger: o.Logger})
+	l := NewLinks(Options{Members: ids, Shapes: k.Shapes, Dial: o.ProbeConnection, Logger: o.Logger})
 	l.Start(k.Backend, nodes)
 	w.Partitioner, w.Shaper, w.links = l, l, l
 	return w, forEachNode(ids, func(_ int, id harness.NodeID) error {

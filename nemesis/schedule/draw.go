@@ -18,8 +18,8 @@ type Maker struct {
 	// Make chooses the fault's nodes and parameters: everything except its id, kind, name and
 	// times. The result depends only on the arguments.
 	Make func(r *rand.Rand, nodes []harness.NodeID) harness.Fault
-	// Asked marks an opt-in fault, which is injected only if it is named. Draw ignores this field.
-	Asked bool
+	// OptIn marks an opt-in fault, which is injected only if it is named. Draw ignores this field.
+	OptIn bool
 	Doc   string // a description, if the name is not self-explanatory
 }
 

@@ -134,7 +134,7 @@ func (g *Gate) Arrived(ctx context.Context, sizeBytes int) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	g.stats.Unpaid++
+	g.stats.WaitTimeouts++
 	return nil
 }
 
@@ -237,15 +237,15 @@ type Stats struct {
 	Waited  [Kinds]time.Duration // sum over all waiters
 	Stalls  uint64               // times that the engine held up writes
 	// Arrivals that proceeded without slices because their wait timed out.
-	Unpaid uint64
-	Cuts   uint64 // times that the controller reduced the share
+	WaitTimeouts    uint64
+	ShareReductions uint64 // times that the controller reduced the share
 	// slices granted while client latency had been above the target for two seconds
 	Late float64
 	// the part of Late that exceeded the highest rate a working controller can allow in that
 	// state; above 0 means a bug in the controller
-	Beyond float64
-	Share  float64       // slices a second now; ShareMax: no limit
-	P99    time.Duration // of client latencies, as of the last decision
+	LateAboveLimit float64
+	Share          float64       // slices a second now; ShareMax: no limit
+	P99            time.Duration // of client latencies, as of the last decision
 }
 
 // Stats returns the counts. They are zero for a nil gate.
@@ -257,7 +257,7 @@ func (g *Gate) Stats() Stats {
 	defer g.mu.Unlock()
 	s := g.stats
 	s.Share, _ = g.controller.Share(g.now())
-	s.Late, s.Beyond = g.overload.grantedInOverload, g.overload.excess
-	s.P99, s.Cuts = g.controller.P99(g.now()), g.controller.cuts
+	s.Late, s.LateAboveLimit = g.overload.grantedInOverload, g.overload.excess
+	s.P99, s.ShareReductions = g.controller.P99(g.now()), g.controller.cuts
 	return s
 }

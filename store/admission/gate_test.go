@@ -151,8 +151,8 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 			}
 		}
 
-		if waited := time.Since(began); waited.Round(time.Millisecond) != time.Second/8 || g.Stats().Unpaid != 0 {
-			t.Errorf("an eighth of a second's slices took %v, %d unpaid", waited, g.Stats().Unpaid)
+		if waited := time.Since(began); waited.Round(time.Millisecond) != time.Second/8 || g.Stats().WaitTimeouts != 0 {
+			t.Errorf("an eighth of a second's slices took %v, %d unpaid", waited, g.Stats().WaitTimeouts)
 		}
 		began = time.Now()
 
@@ -165,8 +165,9 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 		if err := g.Arrived(t.Context(), 0); err != nil {
 			t.Error(err)
 		}
-		if waited := time.Since(began) - paid; waited != peerDataWaitMax || g.Stats().Unpaid != 1 {
-			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, peerDataWaitMax, g.Stats().Unpaid)
+		if waited := time.Since(began) - paid; waited != peerDataWaitMax || g.Stats().WaitTimeouts != 1 {
+			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, peerDataWaitMax,
+				g.Stats().WaitTimeouts)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), peerDataWaitMax)
 		defer cancel()

@@ -44,7 +44,7 @@ func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 
 			wg.Wait()
 			s := g.Stats()
-			late, beyond = late+s.Late, beyond+s.Beyond
+			late, beyond = late+s.Late, beyond+s.LateAboveLimit
 		})
 	}
 

@@ -180,7 +180,7 @@ func TestReplicaCountIsTheMaximumOfLiveLayouts(t *testing.T) {
 	}
 
 	began := transition.New(one)
-	grows, err := began.Grow("a", 2, ring.Plain(members), 3)
+	grows, err := began.Grow("a", 2, ring.DefaultRoles(members), 3)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -300,7 +300,7 @@ func (d fakeDisk) Put(
 	s = r.mergedRecords()
 	d.mu.Unlock()
 
-	write.Made(s)
+	write.OnResult(s)
 	// A disk write cannot be cancelled.
 	return s, d.simulateCall(context.WithoutCancel(ctx), d.self, "", func(*fakeReplica) {})
 }

@@ -129,7 +129,7 @@ func (r *requestReport) quorumError(acks int) *store.QuorumError {
 // quorum tracker.
 func (r *requestReport) quorumErrorFromVotes(t quorum.Group) *store.QuorumError {
 	e := r.quorumError(0)
-	e.Counted, e.Acks, e.Need = t.Short()
+	e.Counted, e.Acks, e.Need = t.Shortfall()
 	return e
 }
 

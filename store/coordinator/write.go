@@ -191,8 +191,8 @@ func (r *writeRequest) storeLocally(ctx context.Context, w store.Write, past ver
 		TTL:           w.Options.TTL,
 		LastWriteWins: c.opts.Buckets.Of(w.Key).LastWriteWins,
 		Buffered:      own.buffered,
-		Alone:         r.report.need == 1,
-		Made:          func(state version.Set) { r.replicate(own.replicaRequest, state) },
+		SingleAck:     r.report.need == 1,
+		OnResult:      func(state version.Set) { r.replicate(own.replicaRequest, state) },
 	})
 
 	own.rtt = c.opts.Now() - began

@@ -141,26 +141,26 @@ func (g *Gossip) Close() error {
 
 // Stats are counts since Start.
 type Stats struct {
-	Rounds  uint64 // exchanges started here that were answered
-	Failed  uint64 // exchanges started here that failed
-	Told    uint64 // histories sent
-	Heard   uint64 // histories received
-	Damaged uint64 // received histories that could not be decoded
-	Forked  uint64 // nodes that belong to another cluster, now
-	Waiting uint64 // nodes that sent messages but are not members, now
+	Rounds   uint64 // exchanges started here that were answered
+	Failed   uint64 // exchanges started here that failed
+	Sent     uint64 // histories sent
+	Received uint64 // histories received
+	Damaged  uint64 // received histories that could not be decoded
+	Forked   uint64 // nodes that belong to another cluster, now
+	Waiting  uint64 // nodes that sent messages but are not members, now
 }
 
 // Stats returns the counts.
 func (g *Gossip) Stats() Stats {
 	waiting, forked := len(g.Waiting()), len(g.Forked())
 	return Stats{
-		Rounds:  g.rounds.Load(),
-		Failed:  g.failed.Load(),
-		Told:    g.told.Load(),
-		Heard:   g.heard.Load(),
-		Damaged: g.damaged.Load(),
-		Forked:  uint64(forked),
-		Waiting: uint64(waiting),
+		Rounds:   g.rounds.Load(),
+		Failed:   g.failed.Load(),
+		Sent:     g.told.Load(),
+		Received: g.heard.Load(),
+		Damaged:  g.damaged.Load(),
+		Forked:   uint64(forked),
+		Waiting:  uint64(waiting),
 	}
 }
 

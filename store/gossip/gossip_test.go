@@ -135,7 +135,7 @@ func initialHistory(t *testing.T, ids ...store.NodeID) transition.History {
 
 func commit(ids ...store.NodeID) func(h transition.History) (transition.History, error) {
 	return func(h transition.History) (transition.History, error) {
-		return h.Commit(ids[0], h.Newest().Number+1, ring.Plain(members(ids...)))
+		return h.Commit(ids[0], h.Newest().Number+1, ring.DefaultRoles(members(ids...)))
 	}
 }
 
@@ -190,9 +190,9 @@ func TestJoinSpreadsToAllNodes(t *testing.T) {
 			t.Error("the node that was cut off has not heard after the heal")
 		}
 
-		told := nodes[0].g.Stats().Told
+		told := nodes[0].g.Stats().Sent
 		time.Sleep(time.Hour)
-		if s := nodes[0].g.Stats(); s.Told != told || s.Rounds < 1000 {
+		if s := nodes[0].g.Stats(); s.Sent != told || s.Rounds < 1000 {
 			t.Errorf("nothing is new, but histories were sent: %+v, %d before", s, told)
 		}
 	})
@@ -258,7 +258,7 @@ func TestRemovedNodeGetsTheHistoryButIsIgnored(t *testing.T) {
 		if _, now := n1.Encoded(); now != before {
 			t.Error("a removed node was believed")
 		}
-		if n4.g.Stats().Heard == 0 {
+		if n4.g.Stats().Received == 0 {
 			t.Error("a removed node was not told")
 		}
 	})

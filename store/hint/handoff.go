@@ -440,16 +440,16 @@ func requiredRecipients(now transition.History, hint storage.Hint) []store.NodeI
 
 // Stats are counts since Start.
 type Stats struct {
-	Delivered uint64 // acknowledged
-	Failed    uint64 // not acknowledged
-	Kept      uint64 // delivered but not deleted, because they had changed meanwhile
-	Rerouted  uint64 // delivered to the current owners, because the target no longer owns the key
-	SetBack   uint64 // rounds that ended early because of a failure
+	Delivered    uint64 // acknowledged
+	Failed       uint64 // not acknowledged
+	Kept         uint64 // delivered but not deleted, because they had changed meanwhile
+	Rerouted     uint64 // delivered to the current owners, because the target no longer owns the key
+	FailedRounds uint64 // rounds that ended early because of a failure
 	// hints deleted before all required recipients acknowledged them; above 0 means a bug
-	Astray uint64
+	DeletedEarly uint64
 
-	AtOnce      uint64 // highest number of simultaneous deliveries to one target
-	AtOnceLimit uint64 // limit for AtOnce
+	PeakConcurrency  uint64 // highest number of simultaneous deliveries to one target
+	ConcurrencyLimit uint64 // limit for AtOnce
 }
 
 // Stats returns the counts.
@@ -458,14 +458,14 @@ func (h *Handoff) Stats() Stats {
 	most := h.peakInFlight
 	h.mu.Unlock()
 	return Stats{
-		AtOnce:      uint64(most),
-		AtOnceLimit: uint64(h.opts.Concurrency),
-		Delivered:   h.delivered.Load(),
-		Failed:      h.failed.Load(),
-		Kept:        h.kept.Load(),
-		Rerouted:    h.rerouted.Load(),
-		SetBack:     h.setBack.Load(),
-		Astray:      h.astray.Load(),
+		PeakConcurrency:  uint64(most),
+		ConcurrencyLimit: uint64(h.opts.Concurrency),
+		Delivered:        h.delivered.Load(),
+		Failed:           h.failed.Load(),
+		Kept:             h.kept.Load(),
+		Rerouted:         h.rerouted.Load(),
+		FailedRounds:     h.setBack.Load(),
+		DeletedEarly:     h.astray.Load(),
 	}
 }
 

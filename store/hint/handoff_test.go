@@ -226,7 +226,7 @@ func TestHintsAreDeliveredAfterRestart(t *testing.T) {
 			}
 		}
 
-		if s := h.Stats(); s != (Stats{Delivered: 150, AtOnce: 4, AtOnceLimit: 4}) {
+		if s := h.Stats(); s != (Stats{Delivered: 150, PeakConcurrency: 4, ConcurrencyLimit: 4}) {
 			t.Errorf("stats: got %+v, want 150 delivered, four at once", s)
 		}
 		if calls, under := p.requests(); calls != 150 || under > 4 {
@@ -312,7 +312,7 @@ func TestHintChangedDuringDeliveryIsKept(t *testing.T) {
 		h := startHandoff(t, r, p)
 		defer closeAll(t, h, r)
 		time.Sleep(100 * time.Millisecond)
-		if hintCount(r) != 1 || h.Stats() != (Stats{Delivered: 1, Kept: 1, AtOnce: 1, AtOnceLimit: 4}) {
+		if hintCount(r) != 1 || h.Stats() != (Stats{Delivered: 1, Kept: 1, PeakConcurrency: 1, ConcurrencyLimit: 4}) {
 			t.Errorf("after the first delivery: %d hints held, %+v, want it kept", hintCount(r), h.Stats())
 		}
 		time.Sleep(time.Second)
@@ -358,7 +358,7 @@ func TestSlowHintDoesNotBlockOthers(t *testing.T) {
 				t.Errorf("n2 has %q: %v, slow: %v; want only the slow keys missing", key, !slow, slow)
 			}
 		}
-		if s := h.Stats(); hintCount(r) != 2 || s.Delivered != 8 || s.SetBack < 2 {
+		if s := h.Stats(); hintCount(r) != 2 || s.Delivered != 8 || s.FailedRounds < 2 {
 			t.Errorf("%d hints held, %+v, want the two slow ones, and rounds that they ended", hintCount(r), s)
 		}
 	})
@@ -466,7 +466,7 @@ func TestChangeWaitsForDeliveriesUnderWay(t *testing.T) {
 		if err := p.WritesEnded(t.Context(), p.Now().Newest()); err != nil {
 			t.Fatal(err)
 		}
-		if !f.has("n2", "k", parked) || h.Stats().Astray != 0 {
+		if !f.has("n2", "k", parked) || h.Stats().DeletedEarly != 0 {
 			t.Errorf("the new layout was acked with a hint on its way to an owner of the old, %+v", h.Stats())
 		}
 	})

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/grpc/credentials"
 )
 
-// Dialed returns credentials whose outgoing connections use [Socket]. A dialer cannot do that: gRPC
-// sets TCP_USER_TIMEOUT before the handshake, and only on a plain TCP connection.
-func Dialed(c credentials.TransportCredentials) credentials.TransportCredentials {
+// WithSocketDial returns credentials whose outgoing connections use [Socket]. A dialer cannot do
+// that: gRPC sets TCP_USER_TIMEOUT before the handshake, and only on a plain TCP connection.
+func WithSocketDial(c credentials.TransportCredentials) credentials.TransportCredentials {
 	return socketCredentials{c}
 }
 

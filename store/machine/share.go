@@ -22,8 +22,8 @@ type Share struct {
 // NewShare returns a share that does nothing until [Share.Keep] runs.
 func NewShare() *Share { return &Share{addressUpdates: make(chan []string, 1)} }
 
-// Among sets the addresses of all members, as host:port. It does not block.
-func (s *Share) Among(addresses []string) {
+// SetMembers sets the addresses of all members, as host:port. It does not block.
+func (s *Share) SetMembers(addresses []string) {
 	for {
 		select {
 		case s.addressUpdates <- addresses:

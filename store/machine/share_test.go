@@ -35,17 +35,17 @@ func TestShareFollowsTheMembers(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		s := NewShare()
-		s.Among(nil) // must not block before Keep runs
+		s.SetMembers(nil) // must not block before Keep runs
 		crowd := make([]string, runtime.NumCPU()+1)
 		for i := range crowd {
 			crowd[i] = "127.0.0.1:7070"
 		}
-		s.Among(crowd)
+		s.SetMembers(crowd)
 		go s.Keep(ctx, slog.New(slog.DiscardHandler))
 		if synctest.Wait(); runtime.GOMAXPROCS(0) != 1 {
 			t.Errorf("in a crowd it uses %d processors", runtime.GOMAXPROCS(0))
 		}
-		s.Among(crowd[:1])
+		s.SetMembers(crowd[:1])
 		if synctest.Wait(); runtime.GOMAXPROCS(0) != all {
 			t.Errorf("alone it uses %d processors of %d", runtime.GOMAXPROCS(0), all)
 		}

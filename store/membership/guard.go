@@ -13,14 +13,14 @@ import (
 
 // A Guard acts when the history of another node shows that this node's disk is old.
 type Guard struct {
-	Self  store.NodeID
-	Holds func() bool // reports whether the disk has data that other nodes may have deleted
+	Self    store.NodeID
+	HasData func() bool // reports whether the disk has data that other nodes may have deleted
 	// called before Holds. A disk without such data must accept none for as long as while reports
 	// true, because a copy from another old disk may still be in flight; default none
 	Refuse func(while func() bool)
 	// called if Holds has reported true, to rule out data by asking the members of current; default
 	// none
-	Inquire func(ctx context.Context, current transition.History)
+	AskMembers func(ctx context.Context, current transition.History)
 	// called each time that the disk is found to have such data and to have missed a sweep; from
 	// then on the node must not return or send any of that data
 	Fence func(err error)
@@ -43,7 +43,7 @@ func (k *Keeper) Merge(ctx context.Context, other transition.History) (transitio
 	now, err := k.Change(ctx, func(h transition.History) (transition.History, error) {
 		merged, err := transition.Merge(h, other)
 		switch {
-		case g.Holds == nil:
+		case g.HasData == nil:
 		case err == nil:
 			err = k.fenceIfOutdated(ctx, h, merged, other.SweptBy(g.Self, h))
 		case other.Cluster() == h.Cluster() && other.Coordinates(g.Self): // an old disk has forked the history
@@ -72,12 +72,12 @@ func (k *Keeper) fenceIfOutdated(ctx context.Context, h, merged transition.Histo
 		if g.Refuse != nil {
 			g.Refuse(func() bool { return k.placement.PredatesSweep(merged.Swept()) })
 		}
-		if g.Inquire != nil && g.Holds() {
-			g.Inquire(ctx, merged)
+		if g.AskMembers != nil && g.HasData() {
+			g.AskMembers(ctx, merged)
 		}
-		data.EarlierWrites = g.Holds()
+		data.EarlierWrites = g.HasData()
 	}
-	if trust.Judge(data) == trust.Use {
+	if trust.DecideFencing(data) == trust.Use {
 		return nil
 	}
 

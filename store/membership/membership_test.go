@@ -75,7 +75,7 @@ func open(t *testing.T, d *fakeDisk, first transition.History) *Keeper {
 
 func commit(ids ...store.NodeID) func(transition.History) (transition.History, error) {
 	return func(h transition.History) (transition.History, error) {
-		return h.Commit("n1", h.Newest().Number+1, ring.Plain(members(ids...)))
+		return h.Commit("n1", h.Newest().Number+1, ring.DefaultRoles(members(ids...)))
 	}
 }
 
@@ -402,7 +402,7 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 
 	guarded := func(h transition.History) *Keeper {
 		k := open(t, &fakeDisk{}, h)
-		k.Watch(Guard{Self: "n1", Holds: func() bool { return true }, Fence: func(error) {}})
+		k.Watch(Guard{Self: "n1", HasData: func() bool { return true }, Fence: func(error) {}})
 		return k
 	}
 
@@ -466,7 +466,7 @@ func TestRolledBackDiskIsFenced(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			k := open(t, &fakeDisk{}, past)
 			var fence error
-			k.Watch(Guard{Self: "n1", Holds: func() bool {
+			k.Watch(Guard{Self: "n1", HasData: func() bool {
 				return tt.holds
 			}, Fence: func(err error) { fence = err }})
 			_, err := k.Merge(t.Context(), tt.other)
@@ -499,7 +499,7 @@ func TestSweepOfAnotherClusterFencesNoNode(t *testing.T) {
 
 	k := open(t, &fakeDisk{}, initialHistory(t))
 	k.Watch(Guard{
-		Self: "n1", Holds: func() bool { return true },
+		Self: "n1", HasData: func() bool { return true },
 		Fence: func(err error) { t.Errorf("fenced: %v", err) },
 	})
 	if _, err := k.Merge(t.Context(), foreign); !errors.Is(err, transition.ErrForked) {

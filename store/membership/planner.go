@@ -190,7 +190,7 @@ func withOperatorAdvice(err error) error {
 		{transition.ErrPending, "wait until 'members' shows that it has settled, or abort it"},
 		{transition.ErrVersion, "look at 'plan' again: the layout has changed since"},
 		{transition.ErrRemoved, "wipe it and join it under a new name"},
-		{transition.ErrNothing, "undo a settled change by a new plan"},
+		{transition.ErrNothingPending, "undo a settled change by a new plan"},
 	} {
 		if errors.Is(err, a.sentinel) {
 			return fmt.Errorf("%w; %s: %w", err, a.hint, store.ErrInvalid)

@@ -67,9 +67,9 @@ func (m *Metrics) StreamInterceptor() grpc.StreamServerInterceptor {
 	return m.requests.StreamServerInterceptor()
 }
 
-// Show registers a node and the methods of its servers, so that their metrics appear in the first
-// scrape. Call it once.
-func (m *Metrics) Show(s Source, servers ...*grpc.Server) {
+// Register registers a node and the methods of its servers, so that their metrics appear in the
+// first scrape. Call it once.
+func (m *Metrics) Register(s Source, servers ...*grpc.Server) {
 	for _, server := range servers {
 		m.requests.InitializeMetrics(server)
 	}

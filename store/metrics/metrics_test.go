@@ -17,7 +17,7 @@ import (
 func expectMetrics(t *testing.T, counts map[string]uint64, wanted ...string) {
 	t.Helper()
 	m := New(slog.New(slog.DiscardHandler))
-	m.Show(Source{
+	m.Register(Source{
 		Status: func(context.Context) (admin.Status, error) {
 			return admin.Status{Counters: counts}, nil
 		},

@@ -113,7 +113,7 @@ type Config struct {
 	Yield                             func(place int)     // see [storage.Options]
 
 	// Protocol has the versions of the protocol between nodes that this node speaks; default
-	// transport.Current.
+	// transport.CurrentProtocol.
 	Protocol transport.Protocol
 	// OnMembers is called at the start and when members or their addresses may have changed. Its
 	// argument has all nodes that this node may have to reach. It must not block. Default none.
@@ -140,7 +140,7 @@ func (c Config) withDefaults() Config {
 	c.StragglerWait = cmp.Or(c.StragglerWait, c.ReplicaTimeout/10)
 
 	c.N = cmp.Or(c.N, ring.DefaultReplicas)
-	c.Protocol = cmp.Or(c.Protocol, transport.Current)
+	c.Protocol = cmp.Or(c.Protocol, transport.CurrentProtocol)
 	c.Clock = cmp.Or[clock.Clock](c.Clock, clock.System)
 	c.Logger = option.Logger(c.Logger).With("node", string(c.ID))
 

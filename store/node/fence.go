@@ -69,7 +69,7 @@ func (n *Node) discardFencedDataIfSafe(ctx context.Context) error {
 		}
 	}
 
-	if trust.Judge(trust.Data{
+	if trust.DecideFencing(trust.Data{
 		MissedSweep: true, EarlierWrites: true, SoleCopies: soleCopies, OthersIntact: len(notIntact) == 0,
 	}) != trust.Discard {
 		return fmt.Errorf("the fenced data may have the only copy of some writes, see 'cartwheelctl status' "+

@@ -191,8 +191,8 @@ func (n *Node) counters() map[string]uint64 {
 		"actors_pruned":            tombs.Pruned,
 		"gossip_rounds":            g.Rounds,
 		"gossip_failed":            g.Failed,
-		"gossip_told":              g.Told,
-		"gossip_heard":             g.Heard,
+		"gossip_told":              g.Sent,
+		"gossip_heard":             g.Received,
 		"gossip_damaged":           g.Damaged,
 		"gossip_forked":            g.Forked,
 		"membership_steps":         m.Steps,
@@ -202,9 +202,9 @@ func (n *Node) counters() map[string]uint64 {
 		"transfer_handed_over":     t.HandedOver,
 		"transfer_dropped":         t.Dropped,
 		"transfer_damaged":         t.Damaged,
-		"protocol_refused":         n.server.Strangers(),
+		"protocol_refused":         n.server.IncompatibleCalls(),
 		"storage_changes":          n.changes.count.Load(),
-		"storage_amnesia":          s.Amnesia,
+		"storage_amnesia":          s.ForgottenEvents,
 		"storage_damaged":          s.Damaged,
 		"storage_set_aside":        s.SetAside,
 		"storage_restored":         s.Restored,
@@ -217,10 +217,10 @@ func (n *Node) counters() map[string]uint64 {
 		"hints_failed":             h.Failed,
 		"hints_kept":               h.Kept,
 		"hints_rerouted":           h.Rerouted,
-		"hints_set_back":           h.SetBack,
-		"hints_astray":             h.Astray,
-		"hints_at_once":            h.AtOnce,
-		"hints_at_once_limit":      h.AtOnceLimit,
+		"hints_set_back":           h.FailedRounds,
+		"hints_astray":             h.DeletedEarly,
+		"hints_at_once":            h.PeakConcurrency,
+		"hints_at_once_limit":      h.ConcurrencyLimit,
 		"hints_refused":            s.Refused,
 		"coordinator_gets":         c.Gets,
 		"coordinator_writes":       c.Writes,
@@ -253,9 +253,9 @@ func (n *Node) addRepairCounters(out map[string]uint64) {
 	if n.repair != nil {
 		r = n.repair.Stats()
 	}
-	out["repair_rounds"], out["repair_broken"], out["repair_capped"] = r.Rounds, r.Broken, r.Capped
-	out["repair_checks"], out["repair_checks_broken"], out["repair_compared"] = r.Checks, r.ChecksBroken, r.Compared
-	out["repair_repaired"], out["repair_same"] = r.Repaired, r.Same
+	out["repair_rounds"], out["repair_broken"], out["repair_capped"] = r.Rounds, r.FailedRounds, r.Capped
+	out["repair_checks"], out["repair_checks_broken"], out["repair_compared"] = r.Checks, r.FailedChecks, r.Compared
+	out["repair_repaired"], out["repair_same"] = r.Repaired, r.PeakRepeats
 }
 
 // addAdmissionCounters adds the counters and the state of admission control.
@@ -268,8 +268,9 @@ func (n *Node) addAdmissionCounters(out map[string]uint64) {
 		out["admission_granted_"+k.String()] = uint64(a.Granted[k])
 		out["admission_waited_"+k.String()+"_microseconds"] = uint64(a.Waited[k].Microseconds())
 	}
-	out["admission_stalls"], out["admission_cuts"], out["admission_unpaid"] = a.Stalls, a.Cuts, a.Unpaid
-	out["admission_granted_late"], out["admission_granted_beyond"] = uint64(a.Late), uint64(math.Ceil(a.Beyond))
+	out["admission_stalls"], out["admission_cuts"] = a.Stalls, a.ShareReductions
+	out["admission_unpaid"] = a.WaitTimeouts
+	out["admission_granted_late"], out["admission_granted_beyond"] = uint64(a.Late), uint64(math.Ceil(a.LateAboveLimit))
 	out["admission_slices_per_second"] = uint64(a.Share)
 	out["admission_foreground_p99_microseconds"] = uint64(a.P99.Microseconds())
 }

@@ -50,8 +50,8 @@ func (n *Node) openMembership() error {
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
 	keeper.Watch(membership.Guard{
-		Self: n.config.ID, Holds: n.disk.HoldsEarlierWrites, Refuse: n.disk.RefuseEarlierWrites,
-		Inquire: n.learnNewDisks, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence, Refill: n.disk.Refill,
+		Self: n.config.ID, HasData: n.disk.HoldsEarlierWrites, Refuse: n.disk.RefuseEarlierWrites,
+		AskMembers: n.learnNewDisks, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence, Refill: n.disk.Refill,
 	})
 	n.members.self, _ = n.config.selfMember()
 

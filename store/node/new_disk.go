@@ -7,7 +7,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A diskWitness is the node's [transport.DiskWitness].
+// A diskWitness is the node's [transport.DiskComparer].
 type diskWitness struct{ n *Node }
 
 // DiskNumbers is [storage.Replica.DiskNumbers].

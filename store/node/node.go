@@ -41,7 +41,7 @@ type Node struct {
 	detector    *detector.Detector
 	clocks      *skew.Watcher
 	peers       *transport.Peers
-	silence     transport.Silence
+	silence     transport.UnansweredCalls
 	coordinator *coordinator.Coordinator
 	handoff     *hint.Handoff
 	// nil: this node starts no comparisons, but answers those of others
@@ -254,13 +254,13 @@ func (n *Node) connToMember(to store.NodeID) Connection {
 	if !ok {
 		return nil
 	}
-	return transport.Speaking(n.config.Peers(m), n.config.Protocol, to)
+	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, to)
 }
 
 // connToAddress returns the connection to an address, whichever node is there, or nil if there is
 // none.
 func (n *Node) connToAddress(m store.Member) Connection {
-	return transport.Speaking(n.config.Peers(m), n.config.Protocol, "")
+	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, "")
 }
 
 // onLayoutChange is called with each new history of layouts.

@@ -61,12 +61,12 @@ func (g Group) Verdict() Verdict {
 	return out
 }
 
-// Short returns [Tracker.Short] of the first layout that has not reached its quorum.
-func (g Group) Short() (counted string, have, need int) {
+// Shortfall returns [Tracker.Shortfall] of the first layout that has not reached its quorum.
+func (g Group) Shortfall() (counted string, have, need int) {
 	for _, t := range g {
 		if t.Verdict() != Reached {
-			return t.Short()
+			return t.Shortfall()
 		}
 	}
-	return g[0].Short()
+	return g[0].Shortfall()
 }

@@ -81,7 +81,7 @@ func TestGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 			if got := g.Verdict(); got != c.is {
 				t.Errorf("got %s, want %s", got, c.is)
 			}
-			if _, have, _ := g.Short(); have != c.have {
+			if _, have, _ := g.Shortfall(); have != c.have {
 				t.Errorf("short: %d, want %d", have, c.have)
 			}
 		})

@@ -150,9 +150,9 @@ func (t *Tracker) Missing() int {
 	return max(0, t.want.Acks-c.acks, t.want.Owners-c.owners, t.want.Nodes-c.nodes)
 }
 
-// Short describes the first unmet condition with the fields of a store.QuorumError: what is
+// Shortfall describes the first unmet condition with the fields of a store.QuorumError: what is
 // counted, the current count and the required count.
-func (t *Tracker) Short() (counted string, have, need int) {
+func (t *Tracker) Shortfall() (counted string, have, need int) {
 	c := t.tallyNodes(true, false)
 	switch {
 	case c.acks >= t.want.Acks && c.owners < t.want.Owners:

@@ -47,7 +47,7 @@ func TestScriptReplies(t *testing.T) {
 				}
 
 				fmt.Fprintf(&out, "%-8s -> %-8s acks %d", line, tr.Verdict(), countAcks(tr))
-				if counted, have, need := tr.Short(); tr.Verdict() != Reached && counted != "replicas" {
+				if counted, have, need := tr.Shortfall(); tr.Verdict() != Reached && counted != "replicas" {
 					fmt.Fprintf(&out, ", %d of %d %s", have, need, counted)
 				}
 				if n := tr.Missing(); n > 0 {

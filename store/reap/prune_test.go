@@ -114,7 +114,7 @@ func (mc *modelCluster) open(n store.NodeID, life uint64) {
 
 func (mc *modelCluster) close() {
 	for _, n := range mc.nodes {
-		if mc.on[n].Stats().Amnesia > 0 {
+		if mc.on[n].Stats().ForgottenEvents > 0 {
 			mc.t.Errorf("%s wrongly reports forgotten events", n)
 		}
 		mc.must(mc.on[n].Close())

@@ -145,28 +145,28 @@ func (a *AntiEntropy) LastClean(peer store.NodeID) (began time.Duration, ok bool
 
 // Stats are counts since Start.
 type Stats struct {
-	Rounds   uint64 // completed exchanges
-	Broken   uint64 // exchanges that failed, mostly because the peer became unreachable
-	Capped   uint64 // exchanges that reached the limit of keys and were continued later
-	Compared uint64 // leaves that were read on both sides to find differences
-	Repaired uint64 // keys that were repaired
-	Same     uint64 // highest number of repairs of the same difference in a row
-	Checks   uint64 // checks of the node's own trees
+	Rounds       uint64 // completed exchanges
+	FailedRounds uint64 // exchanges that failed, mostly because the peer became unreachable
+	Capped       uint64 // exchanges that reached the limit of keys and were continued later
+	Compared     uint64 // leaves that were read on both sides to find differences
+	Repaired     uint64 // keys that were repaired
+	PeakRepeats  uint64 // highest number of repairs of the same difference in a row
+	Checks       uint64 // checks of the node's own trees
 
-	ChecksBroken uint64 // checks that failed
+	FailedChecks uint64 // checks that failed
 }
 
 // Stats returns the counts.
 func (a *AntiEntropy) Stats() Stats {
 	return Stats{
 		Rounds:       a.rounds.Load(),
-		Broken:       a.broken.Load(),
+		FailedRounds: a.broken.Load(),
 		Capped:       a.capped.Load(),
 		Compared:     a.compared.Load(),
 		Repaired:     a.repaired.Load(),
-		Same:         a.same.Load(),
+		PeakRepeats:  a.same.Load(),
 		Checks:       a.checks.Load(),
-		ChecksBroken: a.checksBroken.Load(),
+		FailedChecks: a.checksBroken.Load(),
 	}
 }
 

@@ -291,7 +291,7 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 		for _, a := range all {
 			s := a.Stats()
 			repaired += s.Repaired
-			if s.Rounds < 20 || s.Compared == 0 || s.Broken != 0 || len(cleanPeers(a)) != 4 {
+			if s.Rounds < 20 || s.Compared == 0 || s.FailedRounds != 0 || len(cleanPeers(a)) != 4 {
 				t.Errorf("stats: got %+v, clean with %v, want whole rounds, clean with all four", s, cleanPeers(a))
 			}
 		}
@@ -329,8 +329,9 @@ func TestOnlyARoundWithoutADifferenceIsClean(t *testing.T) {
 
 		w.set(func() { w.cut["n2"] = true })
 		time.Sleep(10 * time.Second)
-		if again, _ := a.LastClean("n2"); again-first > 3*time.Second || a.Stats().Broken == 0 {
-			t.Errorf("with n2 cut off: clean at %v after %v, %d rounds broken off", again, first, a.Stats().Broken)
+		if again, _ := a.LastClean("n2"); again-first > 3*time.Second || a.Stats().FailedRounds == 0 {
+			t.Errorf("with n2 cut off: clean at %v after %v, %d rounds broken off", again, first,
+				a.Stats().FailedRounds)
 		}
 
 		w.set(func() { w.cut["n2"] = false })
@@ -435,7 +436,7 @@ func TestSlowKeyDoesNotBlockLaterKeys(t *testing.T) {
 				t.Errorf("key %d: mended %v, slow %v; want all but the slow keys repaired", i, repairedKeys, slow)
 			}
 		}
-		if _, ok := a.LastClean("n2"); ok || a.Stats().Broken < 2 {
+		if _, ok := a.LastClean("n2"); ok || a.Stats().FailedRounds < 2 {
 			t.Errorf("clean %v, %+v, want never clean, and rounds that broke off", ok, a.Stats())
 		}
 
@@ -495,7 +496,8 @@ func TestEqualOwnersListNothing(t *testing.T) {
 		defer closeAll(t, a)
 		time.Sleep(20 * time.Second)
 		if s := a.Stats(); s.Rounds < 6 || s.Compared != 0 || len(cleanPeers(a)) != 2 || w.listed > 0 {
-			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s, cleanPeers(a), w.listed)
+			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s, cleanPeers(a),
+				w.listed)
 		}
 	})
 }

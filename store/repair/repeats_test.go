@@ -19,7 +19,7 @@ func TestDifferenceIsRepairedOnlyOnce(t *testing.T) {
 			w.put("n1", store.Key(fmt.Sprint("key", n)), "")
 		}
 		time.Sleep(time.Minute)
-		if s := a.Stats(); s.Repaired == 0 || s.Same != 1 {
+		if s := a.Stats(); s.Repaired == 0 || s.PeakRepeats != 1 {
 			t.Errorf("got %+v, want every difference mended once", s)
 		}
 		closeAll(t, a)
@@ -47,7 +47,7 @@ func TestDifferenceThatComesBackIsCounted(t *testing.T) {
 		}
 
 		time.Sleep(20 * time.Second)
-		if s := a.Stats(); s.Same != 5 {
+		if s := a.Stats(); s.PeakRepeats != 5 {
 			t.Errorf("got %+v, want the difference mended 5 times", s)
 		}
 		closeAll(t, a)

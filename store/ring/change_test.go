@@ -16,7 +16,7 @@ import (
 func drawRoles(t *rapid.T, atLeast int, label string) []Role {
 	all := members(10)
 	count := rapid.IntRange(atLeast, len(all)).Draw(t, label)
-	roles := Plain(rapid.Permutation(all).Draw(t, label+" who")[:count])
+	roles := DefaultRoles(rapid.Permutation(all).Draw(t, label+" who")[:count])
 	zones, equal := rapid.IntRange(1, 5).Draw(t, label+" zones"), rapid.Bool().Draw(t, label+" equal")
 	for i := range roles {
 		roles[i].Zone = string('a' + byte(rapid.IntRange(0, zones-1).Draw(t, "zone")))
@@ -183,7 +183,7 @@ func isImprovable(from, to *Layout) bool {
 func TestFirstOwnersAreSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, _ := drawChange(t)
-		roles := Plain(members(10)[:rapid.IntRange(from.Replicas(), 10).Draw(t, "members now")])
+		roles := DefaultRoles(members(10)[:rapid.IntRange(from.Replicas(), 10).Draw(t, "members now")])
 		to, err := from.Change(roles)
 		if err != nil {
 			t.Fatal(err)
@@ -234,7 +234,7 @@ func TestGrowAndShrinkFigures(t *testing.T) {
 	}
 
 	for _, c := range []struct{ members, moves int }{{6, 128}, {7, 109}, {4, 328}} {
-		to, err := from.Change(Plain(members(c.members)))
+		to, err := from.Change(DefaultRoles(members(c.members)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -246,12 +246,12 @@ func TestGrowAndShrinkFigures(t *testing.T) {
 }
 
 func TestMovesComeFromAllOldOwners(t *testing.T) {
-	from, err := Restore(Plain(members(3)), [][]store.NodeID{{"n1", "n2"}, {"n2", "n3"}})
+	from, err := Restore(DefaultRoles(members(3)), [][]store.NodeID{{"n1", "n2"}, {"n2", "n3"}})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	to, err := Restore(Plain(members(3)), [][]store.NodeID{{"n1", "n3"}, {"n2", "n3"}})
+	to, err := Restore(DefaultRoles(members(3)), [][]store.NodeID{{"n1", "n3"}, {"n2", "n3"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,15 +274,15 @@ func TestBadRolesAreRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	big := Plain(members(3))
+	big := DefaultRoles(members(3))
 	big[0].Capacity = CapacityMax + 1
 	for _, c := range []struct {
 		name  string
 		roles []Role
 		want  string
 	}{
-		{"too few", Plain(members(2)), "at least as many members"},
-		{"twice", Plain(append(members(3), members(1)...)), "unique"},
+		{"too few", DefaultRoles(members(2)), "at least as many members"},
+		{"twice", DefaultRoles(append(members(3), members(1)...)), "unique"},
 		{"capacity", big, "want 1 to"},
 	} {
 		if _, err := l.Change(c.roles); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -297,7 +297,7 @@ func TestBadRolesAreRefused(t *testing.T) {
 		{{"n9"}},
 		{{"n1"}, {"n1", "n2"}},
 	} {
-		if _, err := Restore(Plain(members(3)), owners); err == nil {
+		if _, err := Restore(DefaultRoles(members(3)), owners); err == nil {
 			t.Errorf("owners %v were taken, want an error", owners)
 		}
 	}

@@ -45,7 +45,7 @@ func New(o Options) (*Layout, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	l := &Layout{roles: Plain(o.Members), replicas: o.Replicas}
+	l := &Layout{roles: DefaultRoles(o.Members), replicas: o.Replicas}
 	sortRoles(l.roles)
 	l.members = membersOf(l.roles)
 	l.assignInitialOwners(o.Partitions)

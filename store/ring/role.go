@@ -23,8 +23,8 @@ type Role struct {
 	Capacity int // share of the data relative to other nodes, 1 to CapacityMax; default 1
 }
 
-// Plain returns roles with default settings: one zone, equal capacities.
-func Plain(members []store.Member) []Role {
+// DefaultRoles returns roles with default settings: one zone, equal capacities.
+func DefaultRoles(members []store.Member) []Role {
 	roles := make([]Role, len(members))
 	for i, m := range members {
 		roles[i] = Role{Member: m, Capacity: 1}

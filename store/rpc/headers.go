@@ -72,14 +72,14 @@ func WithBearer(token func() string) grpc.DialOption {
 		invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption,
 	) error {
-		if OfAdmin(method) {
+		if IsAdminMethod(method) {
 			ctx = metadata.AppendToOutgoingContext(ctx, HeaderToken, Bearer+token())
 		}
 		return invoke(ctx, method, req, reply, conn, opts...)
 	})
 }
 
-// OfAdmin reports whether a method belongs to the Admin service.
-func OfAdmin(method string) bool {
+// IsAdminMethod reports whether a method belongs to the Admin service.
+func IsAdminMethod(method string) bool {
 	return strings.HasPrefix(method, "/"+storepb.Admin_ServiceDesc.ServiceName+"/")
 }

@@ -72,8 +72,9 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	// New events must not supersede those that the original issued after the backup.
 	mustPut(t, r, "k", "", 4, nil)
 	mustMerge(t, r, "k", "", later)
-	if got := mustRecord(t, r, "k"); !got.HasWrite(writeID(3)) || !got.HasWrite(writeID(4)) || r.Stats().Amnesia > 0 {
-		t.Errorf("after a write and a merge: %v, amnesia %d", got, r.Stats().Amnesia)
+	if got := mustRecord(t, r, "k"); !got.HasWrite(writeID(3)) || !got.HasWrite(writeID(4)) ||
+		r.Stats().ForgottenEvents > 0 {
+		t.Errorf("after a write and a merge: %v, amnesia %d", got, r.Stats().ForgottenEvents)
 	}
 	if check := mustCheck(t, r); check.Drift()+check.Damaged > 0 {
 		t.Errorf("a check found %+v, want no drift or damage", check)

@@ -124,7 +124,7 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 			if err := c.meet(r, forgotten); err != nil {
 				t.Fatal(err)
 			}
-			if got := r.Stats().Amnesia; got != 1 {
+			if got := r.Stats().ForgottenEvents; got != 1 {
 				t.Errorf("amnesia: got %d alarms, want 1", got)
 			}
 			if got := r.Identity(); got.Node != id.Node || got.Incarnation != id.Incarnation+1 {
@@ -135,8 +135,8 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 			if forgotten.Vector.Covers(dot) || forgotten.Vector.At(dot.Actor) > 0 {
 				t.Errorf("the next event is %v, which continues what was forgotten, %v", dot, forgotten.Vector)
 			}
-			if err := c.meet(r, forgotten); err != nil || r.Stats().Amnesia != 1 {
-				t.Errorf("met again: %v, %d alarms, want no second one", err, r.Stats().Amnesia)
+			if err := c.meet(r, forgotten); err != nil || r.Stats().ForgottenEvents != 1 {
+				t.Errorf("met again: %v, %d alarms, want no second one", err, r.Stats().ForgottenEvents)
 			}
 		})
 	}
@@ -194,7 +194,7 @@ func TestRecordWithForgottenEventsIsDetected(t *testing.T) {
 	later := s.Versions[0]
 	later.Dot.Counter++ // a counter that was issued for the other key
 	mustMerge(t, r, "k", "", version.Set{}.Put(nil, later))
-	if got := r.Stats().Amnesia; got != 1 {
+	if got := r.Stats().ForgottenEvents; got != 1 {
 		t.Errorf("amnesia: got %d alarms, want 1", got)
 	}
 }
@@ -318,9 +318,9 @@ func TestForgottenIncarnationIsDetected(t *testing.T) {
 		second := open(fs.CrashClone(vfs.CrashCloneCfg{}), gaps[1])
 
 		mustMerge(t, second, "k", "", mustPut(t, first, "k", "", 1, nil))
-		if second.Stats().Amnesia != 1 || len(second.Lost()) == 0 {
+		if second.Stats().ForgottenEvents != 1 || len(second.Lost()) == 0 {
 			t.Errorf("gaps %v: %d alarms, %d partitions to refill; want an alarm and a refill",
-				gaps, second.Stats().Amnesia, len(second.Lost()))
+				gaps, second.Stats().ForgottenEvents, len(second.Lost()))
 		}
 
 		forgotten, next := mustPut(t, first, "other", "", 2, nil), mustPut(t, second, "other", "", 3, nil)

@@ -177,7 +177,7 @@ func (c *cluster) check(t *rapid.T) {
 			if got := mustRecord(t, r, key); !got.Equal(final) {
 				t.Fatalf("%q: %s holds %v, a holds %v; want the same", key, c.disks[i].name, got, final)
 			}
-			if n := r.Stats().Amnesia; n > 0 {
+			if n := r.Stats().ForgottenEvents; n > 0 {
 				t.Fatalf("%s raised the amnesia alarm %d times", c.disks[i].name, n)
 			}
 		}

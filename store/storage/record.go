@@ -81,7 +81,7 @@ const recordHeadSizeBytes = 1 + 3*8
 // encode encodes a record that will be stored under dbKey. The checksum covers the key, too, so
 // that a record under a wrong key counts as damaged.
 func (r record) encode(dbKey []byte) []byte {
-	b := append(make([]byte, 0, recordHeadSizeBytes+r.set.SizeBytesAbout()+4), recordFormat)
+	b := append(make([]byte, 0, recordHeadSizeBytes+r.set.EstimateSizeBytes()+4), recordFormat)
 	b = binary.BigEndian.AppendUint64(b, r.tenure.node)
 	b = binary.BigEndian.AppendUint64(b, r.tenure.incarnation)
 	b = binary.BigEndian.AppendUint64(b, r.tenure.epoch)

@@ -96,15 +96,15 @@ func (r *Replica) Identity() Identity { return r.ids.identity() }
 
 // Stats are counts since Open, and the current number of hints.
 type Stats struct {
-	Amnesia   uint64 // times that the node received events of its own that it had forgotten
-	Damaged   uint64 // reads of damaged records
-	SetAside  uint64 // damaged records in quarantine now
-	Restored  uint64 // damaged records that were restored
-	Tables    uint64 // tables on disk that turned out to be damaged
-	Drift     uint64 // wrong leaves and sums of hash trees, all corrected
-	Hints     uint64 // hints held
-	HintBytes uint64 // size of these hints on disk
-	Refused   uint64 // hints refused because a size limit was reached
+	ForgottenEvents uint64 // times that the node received events of its own that it had forgotten
+	Damaged         uint64 // reads of damaged records
+	SetAside        uint64 // damaged records in quarantine now
+	Restored        uint64 // damaged records that were restored
+	Tables          uint64 // tables on disk that turned out to be damaged
+	Drift           uint64 // wrong leaves and sums of hash trees, all corrected
+	Hints           uint64 // hints held
+	HintBytes       uint64 // size of these hints on disk
+	Refused         uint64 // hints refused because a size limit was reached
 }
 
 // Engines returns the metrics of the two databases, "data" and "hints".
@@ -119,13 +119,13 @@ func (r *Replica) Engines() map[string]*pebble.Metrics {
 // Stats returns the counts.
 func (r *Replica) Stats() Stats {
 	s := Stats{
-		Amnesia:  r.amnesia.Load(),
-		Damaged:  r.damaged.Load(),
-		Drift:    r.drift.Load(),
-		Refused:  r.refused.Load(),
-		SetAside: uint64(r.quarantine.size()),
-		Restored: r.restored.Load(),
-		Tables:   r.tables.Load(),
+		ForgottenEvents: r.amnesia.Load(),
+		Damaged:         r.damaged.Load(),
+		Drift:           r.drift.Load(),
+		Refused:         r.refused.Load(),
+		SetAside:        uint64(r.quarantine.size()),
+		Restored:        r.restored.Load(),
+		Tables:          r.tables.Load(),
 	}
 
 	for _, t := range r.ledger.statsByTarget() {

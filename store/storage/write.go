@@ -25,12 +25,12 @@ type Write struct {
 	// Buffered lets Put return before the write is on disk. A power failure within
 	// Options.FlushAfter can undo it.
 	Buffered bool
-	// Alone means that the write is acknowledged even if no other node stores it.
-	Alone bool
-	// Made, if set, is called once with the result of Put while Put writes it to disk, so that the
-	// caller can already send it to other nodes. If Put fails afterwards, its error is a
-	// *WriteError. Made must not block.
-	Made func(version.Set)
+	// SingleAck means that the write is acknowledged even if no other node stores it.
+	SingleAck bool
+	// OnResult, if set, is called once with the result of Put while Put writes it to disk, so that
+	// the caller can already send it to other nodes. If Put fails afterwards, its error is a
+	// *WriteError. OnResult must not block.
+	OnResult func(version.Set)
 }
 
 // Put creates a version and stores it in the node's own record or, if hintFor is not empty, in the
@@ -63,7 +63,7 @@ func (r *Replica) put(
 	if err := r.Healthy(); err != nil {
 		return version.Set{}, err
 	}
-	if w.Alone {
+	if w.SingleAck {
 		if err := r.noteSoleCopy(); err != nil {
 			return version.Set{}, err
 		}
@@ -76,8 +76,8 @@ func (r *Replica) put(
 
 	before := held.merged()
 	notifyMade := func(s version.Set) {
-		if w.Made != nil {
-			w.Made(s)
+		if w.OnResult != nil {
+			w.OnResult(s)
 		}
 	}
 	if before.HasWrite(w.WriteID) {

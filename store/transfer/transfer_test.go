@@ -107,7 +107,7 @@ var nodes = []store.NodeID{"n1", "n2", "n3", "n4"}
 
 func roles(ids ...store.NodeID) (out []ring.Role) {
 	for _, id := range ids {
-		out = append(out, ring.Plain([]store.Member{{ID: id, Address: string(id) + ":1"}})...)
+		out = append(out, ring.DefaultRoles([]store.Member{{ID: id, Address: string(id) + ":1"}})...)
 	}
 	return out
 }

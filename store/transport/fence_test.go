@@ -85,7 +85,7 @@ func TestRequestOfANewerLayoutIsServed(t *testing.T) {
 	before := p.opts.Placement.Now()
 	grown := placement.New(before)
 	if err := grown.Update(func(h transition.History) (transition.History, error) {
-		return h.Commit("n1", 2, ring.Plain([]store.Member{
+		return h.Commit("n1", 2, ring.DefaultRoles([]store.Member{
 			{ID: "n1", Address: "1"},
 			{ID: "n3", Address: "3"},
 		}))
@@ -168,7 +168,9 @@ func TestNodeThatHasNotJoinedServesNothing(t *testing.T) {
 func TestNodeRefusesCallsForAnotherID(t *testing.T) {
 	p, n, s, b := newPeersAndServer(t)
 	dial := p.opts.Dial
-	p.opts.Dial = func(id store.NodeID) grpc.ClientConnInterface { return Speaking(dial(id), Current, id) }
+	p.opts.Dial = func(id store.NodeID) grpc.ClientConnInterface {
+		return WithProtocolHeaders(dial(id), CurrentProtocol, id)
+	}
 	calls := replicaCalls(p)
 	calls["forward"] = func() error {
 		_, err := p.Forward(context.Background(), "n2", store.Write{Key: "k"})

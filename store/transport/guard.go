@@ -43,12 +43,12 @@ func (g Guard) Interceptor() grpc.UnaryServerInterceptor {
 	}
 }
 
-// ForBearers returns an interceptor that accepts calls of the Admin service only with a valid
-// token. Others fail with store.ErrDenied. Other services are open. The token is only as secret as
-// the connection.
-func ForBearers(admits func(token string) bool) grpc.UnaryServerInterceptor {
+// RequireAdminToken returns an interceptor that accepts calls of the Admin service only with a
+// valid token. Others fail with store.ErrDenied. Other services are open. The token is only as
+// secret as the connection.
+func RequireAdminToken(admits func(token string) bool) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
-		if rpc.OfAdmin(info.FullMethod) && !admits(tokenFromContext(ctx)) {
+		if rpc.IsAdminMethod(info.FullMethod) && !admits(tokenFromContext(ctx)) {
 			err := fmt.Errorf("%s: the caller did not send the admin token: %w", info.FullMethod, store.ErrDenied)
 			return nil, rpc.Encode(err, incomingRequestID(ctx))
 		}

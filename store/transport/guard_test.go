@@ -97,7 +97,7 @@ func TestTokenIsSentOnlyToAdminService(t *testing.T) {
 		} {
 			ctx := metadata.NewIncomingContext(t.Context(), metadata.MD{rpc.HeaderToken: header})
 			served := false
-			_, err := ForBearers(func(token string) bool {
+			_, err := RequireAdminToken(func(token string) bool {
 				return token == "right"
 			})(ctx, nil, &grpc.UnaryServerInfo{FullMethod: method}, func(context.Context, any) (any, error) {
 				served = true

@@ -25,8 +25,8 @@ const (
 // version and the one before, so that the nodes of a cluster can be upgraded one at a time.
 type Protocol struct{ Min, Max int }
 
-// Current has the versions that this release speaks.
-var Current = Protocol{Min: 1, Max: 1}
+// CurrentProtocol has the versions that this release speaks.
+var CurrentProtocol = Protocol{Min: 1, Max: 1}
 
 // firstProtocol is the protocol of nodes that send no version header.
 var firstProtocol = Protocol{Min: 1, Max: 1}
@@ -81,10 +81,10 @@ func checkTargetNode(ctx context.Context, self store.NodeID) error {
 	return nil
 }
 
-// Speaking returns a connection that adds headers to its calls: the caller's protocol versions,
-// the id of the request, and the node that they are for (to; empty: any). If conn is nil it
-// returns nil.
-func Speaking(conn grpc.ClientConnInterface, p Protocol, to store.NodeID) grpc.ClientConnInterface {
+// WithProtocolHeaders returns a connection that adds headers to its calls: the caller's protocol
+// versions, the id of the request, and the node that they are for (to; empty: any). If conn is nil
+// it returns nil.
+func WithProtocolHeaders(conn grpc.ClientConnInterface, p Protocol, to store.NodeID) grpc.ClientConnInterface {
 	if conn == nil {
 		return nil
 	}

@@ -55,7 +55,7 @@ func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 }
 
 func TestMissingProtocolHeaderMeansVersionOne(t *testing.T) {
-	if err := Current.checkCompatible(t.Context(), "n1"); err != nil {
+	if err := CurrentProtocol.checkCompatible(t.Context(), "n1"); err != nil {
 		t.Errorf("got %v", err)
 	}
 	if err := (Protocol{2, 3}).checkCompatible(t.Context(), "n1"); !errors.Is(err, store.ErrProtocol) {
@@ -63,7 +63,7 @@ func TestMissingProtocolHeaderMeansVersionOne(t *testing.T) {
 	}
 	for _, damaged := range []string{"", "1", "2-1", "0-1", "1-2-3", " 1-2", "one-two"} {
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol, damaged))
-		if err := Current.checkCompatible(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
+		if err := CurrentProtocol.checkCompatible(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
 			t.Errorf("%q: got %v, want ErrProtocol", damaged, err)
 		}
 	}

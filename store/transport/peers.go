@@ -63,8 +63,8 @@ type PeersOptions struct {
 	Placement Placement
 	Dial      Dialer
 	Detector  Detector
-	Disks     DiskWitness // default none
-	Silence   *Silence    // counts calls without an answer; default none
+	Disks     DiskComparer     // default none
+	Silence   *UnansweredCalls // counts calls without an answer; default none
 	// called when an answer shows that the other node knows a newer layout; must not block;
 	// default none
 	Behind  func(peer store.NodeID)
@@ -73,9 +73,9 @@ type PeersOptions struct {
 	ForwardTimeout time.Duration
 }
 
-// Frequent lists the methods that nodes call for every client request. Their calls are small and
-// numerous.
-var Frequent = []string{
+// FrequentMethods lists the methods that nodes call for every client request. Their calls are small
+// and numerous.
+var FrequentMethods = []string{
 	storepb.Peer_ReplicaGet_FullMethodName,
 	storepb.Peer_ReplicaMerge_FullMethodName, storepb.Peer_Forward_FullMethodName,
 }

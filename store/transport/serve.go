@@ -59,8 +59,8 @@ func (s *Server) checkCaller(ctx context.Context) error {
 	return checkTargetNode(ctx, s.Self)
 }
 
-// Strangers returns how many calls were refused because of the caller's protocol versions.
-func (s *Server) Strangers() uint64 { return s.incompatibleCalls.Load() }
+// IncompatibleCalls returns how many calls were refused because of the caller's protocol versions.
+func (s *Server) IncompatibleCalls() uint64 { return s.incompatibleCalls.Load() }
 
 // runLoggedWithRequestID runs a handler with the request's id in its context, and logs slow and
 // failed calls. It assigns an id to a client request that has none.

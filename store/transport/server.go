@@ -68,7 +68,7 @@ type Services struct {
 	Gossip      Gossiper
 	Membership  Membership
 	Reaper      Reaper
-	Disks       DiskWitness             // default none
+	Disks       DiskComparer            // default none
 	DiskState   func() DiskState        // sent in replies to Ping; default: the zero state
 	Behind      func(peer store.NodeID) // see PeersOptions
 
@@ -98,7 +98,7 @@ func (s Services) withDefaults() Services {
 		s.Now = func() time.Duration { return 0 }
 	}
 
-	s.Protocol = cmp.Or(s.Protocol, Current)
+	s.Protocol = cmp.Or(s.Protocol, CurrentProtocol)
 	s.SlowAfter = cmp.Or(s.SlowAfter, 500*time.Millisecond)
 	s.Logger = option.Logger(s.Logger)
 	return s

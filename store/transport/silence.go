@@ -10,17 +10,17 @@ import (
 // as wasted. A detector needs two, and calls that were under way at that time may also fail.
 const consecutiveFailuresMax = 4
 
-// A Silence counts calls to unresponsive peers. It is an independent check of the failure
+// UnansweredCalls counts calls to unresponsive peers. It is an independent check of the failure
 // detector, which should prevent most such calls. The zero value is ready to use. It is safe for
 // concurrent use.
-type Silence struct {
+type UnansweredCalls struct {
 	mu          sync.Mutex // guards the fields below; never held during a wait
 	consecutive map[store.NodeID]int
 	wasted      uint64
 }
 
 // beginCall is called before each call.
-func (s *Silence) beginCall(to store.NodeID) {
+func (s *UnansweredCalls) beginCall(to store.NodeID) {
 	if s == nil {
 		return
 	}
@@ -32,7 +32,7 @@ func (s *Silence) beginCall(to store.NodeID) {
 }
 
 // Ended is called after each call and probe of a peer.
-func (s *Silence) Ended(peer store.NodeID, answered bool) {
+func (s *UnansweredCalls) Ended(peer store.NodeID, answered bool) {
 	if s == nil {
 		return
 	}
@@ -50,7 +50,7 @@ func (s *Silence) Ended(peer store.NodeID, answered bool) {
 
 // Wasted returns how many calls went to peers that had not answered the last four. Probes do not
 // count. It is 0 unless the process itself is stopped at times.
-func (s *Silence) Wasted() uint64 {
+func (s *UnansweredCalls) Wasted() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.wasted

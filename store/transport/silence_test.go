@@ -3,7 +3,7 @@ package transport
 import "testing"
 
 func TestCallsToUnresponsivePeerCountAsWasted(t *testing.T) {
-	var s Silence
+	var s UnansweredCalls
 	call := func(answered bool) {
 		s.beginCall("n2")
 		s.Ended("n2", answered)

@@ -161,7 +161,7 @@ func (p peerServer) HandOver(ctx context.Context, r *storepb.HandOverRequest) (*
 			return nil, fmt.Errorf("partition %d of %s is handed to %s: %w",
 				part, r.GetFrom(), p.s.Self, store.ErrNotOwner)
 		}
-		if from := store.NodeID(r.GetFrom()); !h.TookPart(from) {
+		if from := store.NodeID(r.GetFrom()); !h.WasInLastSweep(from) {
 			return nil, fmt.Errorf(
 				"%s was no longer a member when tombstones were collected by version %d: its data may include deleted values: %w", from, h.Swept(), store.ErrNotMember)
 		}

@@ -94,7 +94,7 @@ func TestGossipGoesToAnAddress(t *testing.T) {
 
 // commitLeave commits a layout without n2, the server's node.
 func commitLeave(h transition.History) (transition.History, error) {
-	return h.Commit("n1", h.Newest().Number+1, ring.Plain([]store.Member{
+	return h.Commit("n1", h.Newest().Number+1, ring.DefaultRoles([]store.Member{
 		{ID: "n1", Address: "1"},
 		{ID: "n3", Address: "3"},
 	}))

@@ -33,13 +33,13 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Encode returns the canonical encoding of s: equal sets have equal bytes. It ends with a CRC32C
 // that detects damage on disk or on the network.
-func (s Set) Encode() []byte { return s.Append(make([]byte, 0, s.SizeBytesAbout())) }
+func (s Set) Encode() []byte { return s.Append(make([]byte, 0, s.EstimateSizeBytes())) }
 
 // typicalVectorEntryBytes is the size of an encoded entry whose counters are small.
 const typicalVectorEntryBytes = 14
 
-// SizeBytesAbout estimates the number of bytes that Encode returns, to allocate a buffer.
-func (s Set) SizeBytesAbout() int {
+// EstimateSizeBytes estimates the number of bytes that Encode returns, to allocate a buffer.
+func (s Set) EstimateSizeBytes() int {
 	const ends, head = 8, 48 // fixed overhead of a set and of each version
 	size := ends + typicalVectorEntryBytes*len(s.Vector)
 	for _, v := range s.Versions {

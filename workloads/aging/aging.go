@@ -35,7 +35,7 @@ var keyTypes = []string{deletedKey, sessionKey, strictKey}
 
 // Workload returns the workload.
 func Workload() harness.Workload {
-	sloppy := checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: true},
+	sloppy := checker.Under(checker.Claims{Mode: checker.Sloppy, CollectsTombstones: true},
 		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())
 	recency := checker.Under(checker.Claims{Mode: checker.Strict}, checker.Recency())
 	isStrict := func(key string) bool { return strings.HasPrefix(key, strictKey) }
@@ -49,7 +49,7 @@ func Workload() harness.Workload {
 		Generator: func(s harness.Setup) harness.Generator {
 			return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, generatorState{})
 		},
-		Checkers: append(index.Share(sloppy...), checker.Among("recency", isStrict, recency[0])),
+		Checkers: append(index.Share(sloppy...), checker.ForKeys("recency", isStrict, recency[0])),
 	}
 	w.Invoke = w.Perform
 	return w

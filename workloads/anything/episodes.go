@@ -33,7 +33,7 @@ func Episodes() harness.Workload {
 		},
 		Invoke: harness.Workload{}.Perform,
 		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
-			checker.Surviving(datatype.Episodes())),
+			checker.ExceptAfterDiskLoss(datatype.Episodes())),
 		Events: []harness.Event{{
 			Name: "a test sequence completed",
 			Count: workloads.MatchingOpCounter(func(op harness.Op) bool {

@@ -26,13 +26,13 @@ func Workload() harness.Workload {
 
 // sloppyCheckers check plain values under any quorums.
 func sloppyCheckers(collects bool) []harness.Checker {
-	return index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
+	return index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy, CollectsTombstones: collects},
 		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())...)
 }
 
 func checkers(collects bool) []harness.Checker {
-	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects}, checker.Recency())
-	return append(sloppyCheckers(collects), checker.Among("recency", requiresFreshReads, recency[0]))
+	recency := checker.Under(checker.Claims{Mode: checker.Strict, CollectsTombstones: collects}, checker.Recency())
+	return append(sloppyCheckers(collects), checker.ForKeys("recency", requiresFreshReads, recency[0]))
 }
 
 // freshReadKeyPrefix is the prefix of the keys whose reads must show every acknowledged write.

@@ -18,14 +18,14 @@ func TestCart(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 var _ = DescribeTable("a cart keeps every acknowledged add, and its replicas converge",
 	func(ctx SpecContext, nemesis string) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Config{
-			Suite:    spec.Suite("cart", nemesis),
+		res := spec.Run(ctx, os.LookupEnv, suite.Config{
+			Suite:    spec.RunName("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis,
 		})
 		spec.ExpectValid(res)
@@ -45,8 +45,8 @@ var _ = It("a cart keeps every acknowledged add under partitions, while the clus
 	"grows to seven nodes, shrinks to four and replaces one",
 	Label("soak", "fault"), limit, func(ctx SpecContext) {
 		nemesis := "membership=tour,partition"
-		res := spec.Play(ctx, os.LookupEnv, suite.Config{
-			Suite:    spec.Suite("cart", nemesis),
+		res := spec.Run(ctx, os.LookupEnv, suite.Config{
+			Suite:    spec.RunName("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis, Time: 150 * time.Second,
 		})
 		spec.ExpectValid(res)

@@ -30,11 +30,11 @@ func Presets() []harness.Workload {
 		Generator:   Generator,
 		Replay:      Replay,
 		Checkers:    checkers(checker.Claims{Mode: checker.Sloppy}),
-		IfCollected: checkers(checker.Claims{Mode: checker.Sloppy, Collects: true}),
+		IfCollected: checkers(checker.Claims{Mode: checker.Sloppy, CollectsTombstones: true}),
 		Events:      requiredEvents(),
 	}
 
-	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
+	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, NoAntiEntropy: true})
 	hinted, collected := event.Hinted(), event.TombstoneCollected()
 	return workloads.Presets(cart, []harness.Workload{
 		{
@@ -92,7 +92,7 @@ func Presets() []harness.Workload {
 		{
 			Name:  "cart-together",
 			Doc:   "the cart with batched requests: each key in a batch has its own outcome",
-			Store: harness.StoreOptions{Together: true},
+			Store: harness.StoreOptions{BatchesRequests: true},
 		},
 		// Nodes must find and repair damage on a disk even if nobody reads the data.
 		{
@@ -168,7 +168,7 @@ func checkers(c checker.Claims) []harness.Checker {
 // lastWriteWinsCheckers check only that all replicas agree on one value, and that a client wrote
 // it.
 func lastWriteWinsCheckers(collects bool) []harness.Checker {
-	return index.Share(checker.Under(checker.Claims{Mode: checker.LWW, Collects: collects},
+	return index.Share(checker.Under(checker.Claims{Mode: checker.LWW, CollectsTombstones: collects},
 		checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
 		checker.Availability(),
 	)...)
@@ -179,7 +179,7 @@ func requiredEvents() []harness.Event {
 	minority := event.MinorityAck()
 	possible := minority.Needs
 	minority.Needs = func(p harness.Plan) bool { return possible(p) && hasWritableMinority(p) }
-	return []harness.Event{event.Hinted(), event.SiblingsMerged(), minority, event.CutOff()}
+	return []harness.Event{event.Hinted(), event.SiblingsMerged(), minority, event.ClientPartitioned()}
 }
 
 // defaultW is the write quorum to assume if the plan does not set W. The plan does not know the

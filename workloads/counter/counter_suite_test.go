@@ -17,15 +17,15 @@ func TestCounter(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 var _ = Describe("a counter", func() {
 	DescribeTable("keeps every acknowledged increment, and its replicas converge",
 		func(ctx SpecContext, nemesis string) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Config{
-				Suite:    spec.Suite("counter", nemesis),
+			res := spec.Run(ctx, os.LookupEnv, suite.Config{
+				Suite:    spec.RunName("counter", nemesis),
 				Workload: "counter", Nemesis: nemesis,
 			})
 			spec.ExpectValid(res)

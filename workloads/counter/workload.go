@@ -22,7 +22,7 @@ func Presets() []harness.Workload {
 			checker.Recency(), checker.Sessions(), checker.Causal(), checker.MVR(),
 			checker.Siblings(), checker.Availability(),
 		)...),
-		Events: []harness.Event{event.Hinted(), event.SiblingsMerged(), event.CutOff()},
+		Events: []harness.Event{event.Hinted(), event.SiblingsMerged(), event.ClientPartitioned()},
 	}
 	return workloads.Presets(counter, []harness.Workload{
 		{

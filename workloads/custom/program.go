@@ -52,7 +52,7 @@ func CheckExecutable(command, dir string) error {
 	if err == nil {
 		err = bridge.Options{Command: words, Dir: dir}.Check()
 	}
-	if b := (*bridge.Broken)(nil); errors.As(err, &b) {
+	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) {
 		return fmt.Errorf("the workload program %s: %s", b.Problem, b.Remedy)
 	}
 	if err != nil {
@@ -77,7 +77,7 @@ func ReadProgramGreeting(
 	}
 
 	p := &Program{
-		options: bridge.Options{Command: words, Dir: dir, Greeting: responseTimeout},
+		options: bridge.Options{Command: words, Dir: dir, GreetingTimeout: responseTimeout},
 		secrets: secrets, model: model,
 	}
 
@@ -111,7 +111,7 @@ func defaultProgramName(words []string) string {
 
 func (p *Program) start(ctx context.Context, h bridge.WorkloadHello) (*bridge.Workload, error) {
 	o := p.options
-	o.Stderr, h.Promises = p.Stderr, p.model
+	o.Stderr, h.Model = p.Stderr, p.model
 	return o.Workload(ctx, h)
 }
 

@@ -38,8 +38,8 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
 	}
 
-	t.Says = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
-	checker := WrapChecker(c.Checker, t.Says)
+	t.Guarantee = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
+	checker := WrapChecker(c.Checker, t.Guarantee)
 	w := harness.Workload{
 		Name:      c.Name,
 		Terms:     t,
@@ -52,8 +52,8 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 			return closableGenerator{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}
 		},
 	}
-	if t.Promise != harness.Linearizable && t.Promise != harness.StrictSerializable {
-		w.Unsettled = (&convergenceTracker{checker: c.Checker}).unconvergedKeys
+	if t.Model != harness.Linearizable && t.Model != harness.StrictSerializable {
+		w.UnconvergedKeys = (&convergenceTracker{checker: c.Checker}).unconvergedKeys
 	}
 
 	w.Invoke = w.Perform

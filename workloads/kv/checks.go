@@ -28,12 +28,12 @@ func partsWithoutSiblings(
 
 	c.Generator, c.Adjustable = groupGeneratorFor(k, t), supportedTrafficSettings(k)
 	final := property.FinalState{
-		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.Doubles,
-		NeverRepairs: t.Repair == harness.RepairNever, TombstoneLifetime: t.Pace.Tombstones,
+		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.MayApplyTwice,
+		NeverRepairs: t.Repair == harness.RepairNever, TombstoneLifetime: t.TimeLimits.Tombstones,
 	}
 
 	kept, lost := property.NoLostWrites, final.LostWritesChecker()
-	if t.Promise.Base() == harness.LastWriteWins {
+	if t.Model.Base() == harness.LastWriteWins {
 		kept = property.NoLostKeys
 		if !final.AnyWinner {
 			lost = withAnomalyNote(lost, func(harness.Anomaly) string { return rewritesNote })
@@ -42,19 +42,19 @@ func partsWithoutSiblings(
 
 	c.Checks = []property.Check{
 		property.WithProperties(linearizabilityChecker(data), property.Linearizability),
-		property.WithProperties(property.PhantomsChecker(data, t.Doubles), property.NoPhantoms),
+		property.WithProperties(property.PhantomsChecker(data, t.MayApplyTwice), property.NoPhantoms),
 		property.WithProperties(lost, kept),
 		property.WithProperties(final.ConvergenceChecker(), property.Convergence),
 		property.WithProperties(property.SessionsChecker(data), property.ReadYourWrites, property.MonotonicReads),
 	}
 
 	c.CrashReads = t.Has(harness.GetLocal)
-	if t.Promise == harness.Linearizable {
+	if t.Model == harness.Linearizable {
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 
-	c.Unsettled, c.UnsettledPerKey = final.UnconvergedKeys, true
-	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, MayApplyTwice: t.Doubles}
+	c.UnconvergedKeys, c.UnconvergedPerKey = final.UnconvergedKeys, true
+	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, MayApplyTwice: t.MayApplyTwice}
 	addRecencyChecker(&c, t, quorum.StaleReadsChecker())
 
 	// The zone test needs writes that are unique and unconditional.
@@ -86,19 +86,19 @@ func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) h
 // addRecencyChecker adds a checker of stale reads. Under a model that allows them, it only measures
 // them.
 func addRecencyChecker(c *workloads.Parts, t harness.Terms, recency harness.Checker) {
-	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
+	if t.LocalQuorum && len(t.Zones) > 0 && t.Model.Base() != harness.SiblingsKept {
 		c.Rereads = true
 		c.Checkers = append(c.Checkers,
 			property.WithProperties(property.InEachZone(t, recency), property.NoStaleReadsInZone))
 	}
-	if t.Promise.HasQuorum() {
+	if t.Model.HasQuorum() {
 		c.Rereads = true
 		c.Checks = append(c.Checks, property.WithProperties(recency, property.NoStaleReads))
 		return
 	}
 	stronger := cmp.Or(map[harness.ConsistencyModel]harness.ConsistencyModel{
 		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
-	}[t.Promise], harness.Quorum)
+	}[t.Model], harness.Quorum)
 	c.Checkers = append(c.Checkers,
 		checker.Measured("quorum consistency", property.WithStalenessSummary(recency, stronger)))
 }
@@ -121,7 +121,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 		return workloads.Parts{}, errors.New(
 			"with siblings needs clients whose answers carry contexts, and these have none")
 	}
-	if t.LocalQuorum && !t.Promise.HasQuorum() { // a context may come from a read in another zone
+	if t.LocalQuorum && !t.Model.HasQuorum() { // a context may come from a read in another zone
 		return workloads.Parts{}, errors.New("cannot check local-quorum with siblings: remove it")
 	}
 
@@ -142,7 +142,8 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 	}
 
 	claims := checker.Claims{
-		Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true,
+		Mode: checker.Sloppy, MayApplyTwice: t.MayApplyTwice, CollectsTombstones: t.CollectsTombstones,
+		ThroughNodes: true,
 		NeverRepairs: t.Repair == harness.RepairNever,
 	}
 	all = index.Share(checker.Under(claims, all...)...)
@@ -152,7 +153,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 
 	unsettled := func(ctx context.Context, h []harness.Op) (keys []string) {
 		list := index.NewChecker("", func(_ context.Context, x *index.Index) harness.Finding {
-			keys = replica.Unsettled(x)
+			keys = replica.UnconvergedKeys(x)
 			return harness.Finding{}
 		})
 		checker.Under(claims, list)[0].Check(ctx, h)
@@ -161,7 +162,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 
 	parts := workloads.Parts{Checks: verifying, Workload: harness.Workload{
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
-		Unsettled: unsettled, UnsettledPerKey: true, Adjustable: w.Adjustable,
+		UnconvergedKeys: unsettled, UnconvergedPerKey: true, Adjustable: w.Adjustable,
 	}}
 
 	strict := claims

@@ -10,10 +10,10 @@ import (
 )
 
 var casRegisterWorkload = workloads.Definition{
-	Name:   "cas-register",
-	Things: "registers with compare-and-set",
-	Doc:    "registers with conditional writes, some of whose conditions cannot hold",
-	For:    conditionalWriteParts,
+	Name:     "cas-register",
+	DataName: "registers with compare-and-set",
+	Doc:      "registers with conditional writes, some of whose conditions cannot hold",
+	For:      conditionalWriteParts,
 }
 
 const (
@@ -24,32 +24,32 @@ const (
 
 func conditionalWriteParts(t harness.Terms) (p workloads.Parts, err error) {
 	function := harness.CAS
-	atomic := t.AtomicConditions && t.Promise.Base() != harness.SiblingsKept
-	if (atomic || t.Promise == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
+	atomic := t.AtomicConditions && t.Model.Base() != harness.SiblingsKept
+	if (atomic || t.Model == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
 		function = harness.PutIfAbsent // nothing weaker can check the function without a cas
 	}
 	if err := workloads.RequireFunctions(t, []string{function}); err != nil {
 		return p, err
 	}
 
-	if t.Promise.Base() == harness.SiblingsKept {
+	if t.Model.Base() == harness.SiblingsKept {
 		p, err = registerParts(t, kindRegister)
 		// The checkers of siblings know only puts and deletes.
-		phantoms := batch.Renamed("conditions", property.PhantomsChecker(property.Register, t.Doubles))
+		phantoms := batch.Renamed("conditions", property.PhantomsChecker(property.Register, t.MayApplyTwice))
 		p.Checks = append(p.Checks, property.WithProperties(phantoms, property.NoPhantoms))
 	} else {
 		p, err = partsWithoutSiblings(t, kindRegister, property.Register, harness.Put, function)
-		if atomic || t.Promise != harness.Linearizable {
+		if atomic || t.Model != harness.Linearizable {
 			p.Checkers = append(p.Checkers, property.AtomicConditionsChecker(atomic))
 		}
 	}
 
 	plain := p.Generator
 	p.Generator = func(s harness.Setup) harness.Generator {
-		return conditionalWriteGenerator{plain: plain(s), model: t.Promise, abilities: t.Abilities, atomic: atomic}
+		return conditionalWriteGenerator{plain: plain(s), model: t.Model, abilities: t.Abilities, atomic: atomic}
 	}
 
-	if t.Promise != harness.Linearizable && t.Has(harness.CAS) { // weaker models constrain no other condition
+	if t.Model != harness.Linearizable && t.Has(harness.CAS) { // weaker models constrain no other condition
 		p.Events = append(p.Events, harness.Event{
 			Name:   "the store evaluated a cas whose condition cannot hold",
 			PerKey: true,

@@ -51,7 +51,7 @@ func (s *conditionalStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Dur
 }
 
 func runConditions(t *testing.T, terms harness.Terms, defect string) (harness.Workload, []harness.Op) {
-	siblings := terms.Promise.Base() == harness.SiblingsKept
+	siblings := terms.Model.Base() == harness.SiblingsKept
 	terms.Abilities = harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.CAS, harness.PutIfAbsent}, Contexts: siblings,
 	}
@@ -84,7 +84,7 @@ func TestConditionsAreCheckedUnderEveryModel(t *testing.T) {
 			if violates {
 				want = harness.Invalid
 			}
-			w, h := runConditions(t, harness.Terms{Promise: model}, defect)
+			w, h := runConditions(t, harness.Terms{Model: model}, defect)
 			if got, summaries := checkAll(t, w, h); got != want {
 				t.Errorf("%s, defect %q: got %s, want %s:\n%s", model, defect, got, want, summaries)
 			}
@@ -94,7 +94,7 @@ func TestConditionsAreCheckedUnderEveryModel(t *testing.T) {
 
 func TestRunRequiresThatConditionsAreEvaluated(t *testing.T) {
 	for defect, want := range map[string]bool{"none": true, "unsupported": false} {
-		w, h := runConditions(t, harness.Terms{Promise: harness.Quorum}, defect)
+		w, h := runConditions(t, harness.Terms{Model: harness.Quorum}, defect)
 		if n := w.Events[len(w.Events)-1].Count(h); n > 0 != want {
 			t.Errorf("defect %q: the required event occurred %d times", defect, n)
 		}
@@ -103,7 +103,7 @@ func TestRunRequiresThatConditionsAreEvaluated(t *testing.T) {
 
 func TestAtomicStoreSatisfiesEveryChecker(t *testing.T) {
 	for _, model := range []harness.ConsistencyModel{harness.Linearizable, harness.Quorum, harness.EventuallyOne} {
-		w, h := runConditions(t, harness.Terms{Promise: model, AtomicConditions: true}, "none")
+		w, h := runConditions(t, harness.Terms{Model: model, AtomicConditions: true}, "none")
 		for _, c := range w.Checkers {
 			if f := c.Check(t.Context(), h); f.Verdict != harness.Valid || f.Unsatisfied || f.Unchecked {
 				t.Errorf("%s, %s: got %s: %s, want it checked and satisfied", model, c.Name(), f.Verdict, f.Summary)

@@ -12,16 +12,16 @@ import (
 )
 
 var registerWorkload = workloads.Definition{
-	Name:   "register",
-	Things: "registers",
-	Doc:    "every key is one value, which several clients write and read",
-	For:    func(t harness.Terms) (workloads.Parts, error) { return registerParts(t, kindRegister) },
+	Name:     "register",
+	DataName: "registers",
+	Doc:      "every key is one value, which several clients write and read",
+	For:      func(t harness.Terms) (workloads.Parts, error) { return registerParts(t, kindRegister) },
 }
 
 var uniqueWorkload = workloads.Definition{
-	Name:   Unique,
-	Things: "keys that are written once",
-	Doc:    "every write has a new key, so that each lost write shows",
+	Name:     Unique,
+	DataName: "keys that are written once",
+	Doc:      "every write has a new key, so that each lost write shows",
 	For: func(t harness.Terms) (workloads.Parts, error) {
 		p, err := registerParts(t, kindUnique)
 		p.WriteOnce = true
@@ -31,7 +31,7 @@ var uniqueWorkload = workloads.Definition{
 
 // registerParts returns a workload of puts and gets.
 func registerParts(t harness.Terms, k keyKind) (workloads.Parts, error) {
-	if t.Promise.Base() != harness.SiblingsKept {
+	if t.Model.Base() != harness.SiblingsKept {
 		return partsWithoutSiblings(t, k, property.Register, harness.Put)
 	}
 	// Without --keys: only the clients of a group pass contexts, and blind puts pile up siblings.
@@ -41,11 +41,11 @@ func registerParts(t harness.Terms, k keyKind) (workloads.Parts, error) {
 }
 
 var setWorkload = workloads.Definition{
-	Name:   "set",
-	Things: "sets",
-	Doc:    "all clients add; no acknowledged add may be lost",
+	Name:     "set",
+	DataName: "sets",
+	Doc:      "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workloads.Parts, error) {
-		if t.Promise.Base() == harness.SiblingsKept {
+		if t.Model.Base() == harness.SiblingsKept {
 			sets := workloads.MustFindPreset(cart.Presets(), "set")
 			sets.Generator = cart.SmallSets
 			return partsWithSiblings(t, sets, checker.Elements())
@@ -62,11 +62,11 @@ var setWorkload = workloads.Definition{
 }
 
 var counterWorkload = workloads.Definition{
-	Name:   "counter",
-	Things: "counters",
-	Doc:    "all clients increment; every acknowledged increment must be counted",
+	Name:     "counter",
+	DataName: "counters",
+	Doc:      "all clients increment; every acknowledged increment must be counted",
 	For: func(t harness.Terms) (workloads.Parts, error) {
-		if t.Promise.Base() == harness.SiblingsKept {
+		if t.Model.Base() == harness.SiblingsKept {
 			return partsWithSiblings(t, counter.Workload(), checker.Counter())
 		}
 		return partsWithoutSiblings(t, kindCounter, property.Counter, harness.Add)
@@ -74,11 +74,11 @@ var counterWorkload = workloads.Definition{
 }
 
 var listWorkload = workloads.Definition{
-	Name:   "list-append",
-	Things: "lists",
-	Doc:    "all clients append in one total order",
+	Name:     "list-append",
+	DataName: "lists",
+	Doc:      "all clients append in one total order",
 	For: func(t harness.Terms) (workloads.Parts, error) {
-		if t.Promise.Base() == harness.SiblingsKept {
+		if t.Model.Base() == harness.SiblingsKept {
 			return workloads.Parts{}, errors.New("is for stores without siblings")
 		}
 		return partsWithoutSiblings(t, kindList, property.List, harness.Append)
@@ -86,11 +86,11 @@ var listWorkload = workloads.Definition{
 }
 
 var cartWorkload = workloads.Definition{
-	Name:   "cart",
-	Things: "carts",
-	Doc:    "carts filled by read, merge and write; only for stores with siblings",
+	Name:     "cart",
+	DataName: "carts",
+	Doc:      "carts filled by read, merge and write; only for stores with siblings",
 	For: func(t harness.Terms) (workloads.Parts, error) {
-		if t.Promise.Base() != harness.SiblingsKept {
+		if t.Model.Base() != harness.SiblingsKept {
 			return workloads.Parts{}, errors.New("needs a store that keeps siblings")
 		}
 

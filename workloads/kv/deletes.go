@@ -15,10 +15,10 @@ import (
 )
 
 var deleteWorkload = workloads.Definition{
-	Name:   "delete",
-	Things: "registers with deletes",
-	Doc:    "keys are deleted, left alone past the tombstone lifetime, and written again",
-	For:    deleteParts,
+	Name:     "delete",
+	DataName: "registers with deletes",
+	Doc:      "keys are deleted, left alone past the tombstone lifetime, and written again",
+	For:      deleteParts,
 }
 
 func deleteParts(t harness.Terms) (p workloads.Parts, err error) {
@@ -26,11 +26,11 @@ func deleteParts(t harness.Terms) (p workloads.Parts, err error) {
 		return p, err
 	}
 
-	switch t.Promise.Base() {
+	switch t.Model.Base() {
 	case harness.SiblingsKept:
 		p, err = partsWithSiblings(t, harness.Workload{})
 	case harness.Linearizable:
-		p.Checks = []property.Check{property.WithProperties(property.LinearizableDeletes(t.Pace.Tombstones),
+		p.Checks = []property.Check{property.WithProperties(property.LinearizableDeletes(t.TimeLimits.Tombstones),
 			property.Linearizability)}
 		p.CrashReads = t.Has(harness.GetLocal)
 	default:
@@ -42,16 +42,16 @@ func deleteParts(t harness.Terms) (p workloads.Parts, err error) {
 
 	p.Generator, p.Events = deleteGeneratorFor(t), property.RequiredDeleteEvents()
 	p.Adjustable = []string{harness.AdjustValueSize}
-	if t.Pace.Tombstones > 0 {
-		p.Rest = t.Pace.Tombstones + longPauseJitterMax
+	if t.TimeLimits.Tombstones > 0 {
+		p.KeyIdleTime = t.TimeLimits.Tombstones + longPauseJitterMax
 	}
 
 	// A store may have stale replicas if it is linearizable, or does not claim to repair them.
-	if t.Has(harness.GetLocal) && t.Promise != harness.Linearizable && t.Repair != harness.RepairNever {
+	if t.Has(harness.GetLocal) && t.Model != harness.Linearizable && t.Repair != harness.RepairNever {
 		p.LocalReads = true
 		p.Checks = append(p.Checks, property.WithProperties(property.LocalCopiesChecker(t), property.Convergence))
-		unsettled := p.Unsettled
-		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {
+		unsettled := p.UnconvergedKeys
+		p.UnconvergedKeys = func(ctx context.Context, h []harness.Op) []string {
 			return append(unsettled(ctx, h), property.KeysWithSuspectCopies(ctx, t, h)...)
 		}
 	}
@@ -152,12 +152,12 @@ func deleteGeneratorFor(t harness.Terms) func(harness.Setup) harness.Generator {
 func newDeleteGenerator(t harness.Terms, s harness.Setup, name func(int) string) deleteGenerator {
 	plans := lifecyclePlans
 	// With siblings a key has at most one delete, because tombstones may lack IDs.
-	if t.Promise.Base() == harness.SiblingsKept {
+	if t.Model.Base() == harness.SiblingsKept {
 		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pauseKind) bool { return len(p) > 2 })
 	}
 	return deleteGenerator{
-		keyName: name, plans: plans, pace: t.Pace, loadDuration: s.Time,
-		endsAtUnknownDelete: t.BlindDeletes && t.Promise.Base() == harness.SiblingsKept,
+		keyName: name, plans: plans, pace: t.TimeLimits, loadDuration: s.Time,
+		endsAtUnknownDelete: t.BlindDeletes && t.Model.Base() == harness.SiblingsKept,
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 var deleting = harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}}
 
 func TestClientThatCannotDeleteIsRefused(t *testing.T) {
-	_, err := New("delete", harness.Terms{Promise: harness.EventuallyOne, Abilities: everything})
+	_, err := New("delete", harness.Terms{Model: harness.EventuallyOne, Abilities: everything})
 	if err == nil || !strings.Contains(err.Error(), "delete needs clients that do delete") {
 		t.Errorf("got %v, want an error that the clients cannot delete", err)
 	}
@@ -24,14 +24,14 @@ func TestClientThatCannotDeleteIsRefused(t *testing.T) {
 func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 	const lifetime = 40 * time.Second
 	w, err := New("delete", harness.Terms{
-		Promise: harness.EventuallyOne, Abilities: deleting, Pace: harness.TimeLimits{Tombstones: lifetime},
+		Model: harness.EventuallyOne, Abilities: deleting, TimeLimits: harness.TimeLimits{Tombstones: lifetime},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	h, err := gentest.Simulate(w.Generator(harness.Setup{Time: 2 * w.Rest}),
-		gentest.Options{Time: 2 * w.Rest, Execute: gentest.Siblings(false)})
+	h, err := gentest.Simulate(w.Generator(harness.Setup{Time: 2 * w.KeyIdleTime}),
+		gentest.Options{Time: 2 * w.KeyIdleTime, Execute: gentest.Siblings(false)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -111,7 +111,7 @@ func TestCorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 	} {
 		able := deleting
 		able.Contexts = model == harness.SiblingsKept
-		w, err := New("delete", harness.Terms{Promise: model, Abilities: able})
+		w, err := New("delete", harness.Terms{Model: model, Abilities: able})
 		if err != nil {
 			t.Fatal(err)
 		}

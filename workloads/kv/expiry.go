@@ -15,10 +15,10 @@ import (
 )
 
 var ttlWorkload = workloads.Definition{
-	Name:   "ttl",
-	Things: "values that expire",
-	Doc:    "values have a TTL; none may vanish early, outlive it, or uncover an older value",
-	For:    ttlParts,
+	Name:     "ttl",
+	DataName: "values that expire",
+	Doc:      "values have a TTL; none may vanish early, outlive it, or uncover an older value",
+	For:      ttlParts,
 }
 
 const (
@@ -30,8 +30,8 @@ const (
 )
 
 func ttlParts(t harness.Terms) (p workloads.Parts, err error) {
-	if slices.Contains(isolation.Models(), t.Promise) {
-		return p, fmt.Errorf("needs a consistency model of single keys, not %s", t.Promise)
+	if slices.Contains(isolation.Models(), t.Model) {
+		return p, fmt.Errorf("needs a consistency model of single keys, not %s", t.Model)
 	}
 	if err := workloads.RequireFunctions(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
 		return p, err
@@ -39,14 +39,14 @@ func ttlParts(t harness.Terms) (p workloads.Parts, err error) {
 
 	expiry, g := property.ExpiryOf(t), newTTLGenerator(t)
 	p.Invariant = "the expiry of values"
-	p.Unsettled, p.UnsettledPerKey = expiry.UnconvergedKeys, true
-	p.Rest = 2 * g.shortestTTL
+	p.UnconvergedKeys, p.UnconvergedPerKey = expiry.UnconvergedKeys, true
+	p.KeyIdleTime = 2 * g.shortestTTL
 
 	p.Checkers = []harness.Checker{
 		expiry.Checker(),
-		property.WithProperties(property.PhantomsChecker(property.Register, t.Doubles), property.NoPhantoms),
+		property.WithProperties(property.PhantomsChecker(property.Register, t.MayApplyTwice), property.NoPhantoms),
 	}
-	if t.Promise == harness.SessionOrder || t.Promise == harness.Linearizable {
+	if t.Model == harness.SessionOrder || t.Model == harness.Linearizable {
 		g.readsBack = true
 		p.Checkers = append(p.Checkers,
 			property.WithProperties(expiry.SessionsChecker(), property.ReadYourWrites, property.MonotonicReads))

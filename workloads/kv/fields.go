@@ -17,10 +17,10 @@ import (
 )
 
 var fieldsWorkload = workloads.Definition{
-	Name:   field.Workload,
-	Things: "fields of rows",
-	Doc:    "single fields of rows are written and removed without a read; the others must stay",
-	For:    fieldsParts,
+	Name:     field.Workload,
+	DataName: "fields of rows",
+	Doc:      "single fields of rows are written and removed without a read; the others must stay",
+	For:      fieldsParts,
 }
 
 const (
@@ -38,7 +38,7 @@ func fieldsParts(t harness.Terms) (p workloads.Parts, err error) {
 	if err := workloads.RequireFunctions(t, needed); err != nil {
 		return p, err
 	}
-	if t.Contexts || t.Promise.Base() == harness.SiblingsKept {
+	if t.Contexts || t.Model.Base() == harness.SiblingsKept {
 		return p, errors.New("is for stores without siblings, because a context covers a whole row")
 	}
 
@@ -46,11 +46,11 @@ func fieldsParts(t harness.Terms) (p workloads.Parts, err error) {
 	if p, err = deleteParts(t); err != nil {
 		return p, err
 	}
-	p.Rest = 0
+	p.KeyIdleTime = 0
 
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.
-	g := fieldsGenerator{changing: field.MutableNames()[:1], pauseMax: shortPauseMax + t.Pace.Notice}
+	g := fieldsGenerator{changing: field.MutableNames()[:1], pauseMax: shortPauseMax + t.TimeLimits.Notice}
 	g.bareRows = field.UpdatesRewriteCreated(t)
 	why := "Only one field of the row changed after it had been created, so keeping the latest " +
 		"version of a whole row does not explain this, unless that version was incomplete."

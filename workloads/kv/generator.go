@@ -52,7 +52,7 @@ func groupGeneratorFor(k keyKind, t harness.Terms) func(harness.Setup) harness.G
 	return func(s harness.Setup) harness.Generator {
 		rate := cmp.Or(map[keyKind]int{kindKeyPerElementSet: keyPerWriteRate, kindUnique: uniqueRate}[k], defaultRate)
 		most := opsPerKeyMax
-		switch p := t.Promise; {
+		switch p := t.Model; {
 		case k != kindRegister:
 		case p == harness.SessionOrder, p == harness.Quorum, p == harness.QuorumLWW, t.LocalQuorum:
 			most = opsPerSessionKeyMax

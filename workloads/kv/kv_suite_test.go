@@ -29,9 +29,9 @@ func TestStores(t *testing.T) {
 }
 
 // The timeout includes building images; compiling Weaviate takes seven minutes of CPU time.
-var limit = SpecTimeout(20*time.Minute + spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(20*time.Minute + spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 // A trial is a run whose outcome is known.
 type trial struct {
@@ -140,14 +140,14 @@ var _ = Describe("third-party stores", Label("stores"), func() {
 	for _, t := range some {
 		It("finds that "+t.says, limit, func(ctx SpecContext) {
 			if t.finds == "" {
-				res := spec.Play(ctx, os.LookupEnv, t.knobs)
-				Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+				res := spec.Run(ctx, os.LookupEnv, t.knobs)
+				Expect(res.Verdict).To(Equal(harness.Valid), spec.Describe(res))
 				return
 			}
 			t.knobs.Control = true
-			spec.Expects(t.finds)
-			res := spec.Play(ctx, os.LookupEnv, t.knobs)
-			Expect(anomalyKinds(res)).To(ContainElement(t.finds), spec.Where(res))
+			spec.RecordExpectedAnomaly(t.finds)
+			res := spec.Run(ctx, os.LookupEnv, t.knobs)
+			Expect(anomalyKinds(res)).To(ContainElement(t.finds), spec.Describe(res))
 		})
 	}
 })

@@ -200,7 +200,7 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 			t.Run(
 				fmt.Sprintf("%s/%s/%d/%s", c.workload, c.promise, len(c.able.Can), s.name),
 				func(t *testing.T) {
-					w, err := New(c.workload, harness.Terms{Promise: c.promise, Abilities: c.able})
+					w, err := New(c.workload, harness.Terms{Model: c.promise, Abilities: c.able})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -239,8 +239,8 @@ func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 		{"register", "forever", "get put", false, `unknown consistency model "forever"`},
 	} {
 		able := harness.Abilities{Can: strings.Fields(c.can), Contexts: c.contexts}
-		w, err := New(c.workload, harness.Terms{Promise: c.promise, Abilities: able})
-		if c.want == "" && (err != nil || w.Name != c.workload || w.Terms.Says == "") ||
+		w, err := New(c.workload, harness.Terms{Model: c.promise, Abilities: able})
+		if c.want == "" && (err != nil || w.Name != c.workload || w.Terms.Guarantee == "") ||
 			c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s, %s, %s: got %v, want %q", c.workload, c.promise, c.can, err, c.want)
 		}
@@ -292,7 +292,7 @@ func TestSiblingsThatAreDroppedAreFound(t *testing.T) {
 	}
 	for _, name := range []string{"register", "set", "counter", "cart"} {
 		for _, drops := range []bool{false, true} {
-			w, err := New(name, harness.Terms{Promise: harness.SiblingsKept, Abilities: able})
+			w, err := New(name, harness.Terms{Model: harness.SiblingsKept, Abilities: able})
 			if err != nil {
 				t.Fatal(err)
 			}

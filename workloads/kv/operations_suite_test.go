@@ -75,11 +75,11 @@ var _ = Describe("faults that do nothing", Label("stores"), func() {
 		return
 	}
 	It("make a run unknown", limit, func(ctx SpecContext) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Config{
+		res := spec.Run(ctx, os.LookupEnv, suite.Config{
 			Suite: "etcd-idle", Target: ownEtcd, Nemesis: "operator=idle,/usr/bin/true", Control: true,
 		})
-		Expect(res.Verdict).To(Equal(harness.Unknown), spec.Where(res))
+		Expect(res.Verdict).To(Equal(harness.Unknown), spec.Describe(res))
 		Expect(res.Reasons).To(ContainElements(ContainSubstring("it had no effect"),
-			ContainSubstring("must exit with 1 without the fault")), spec.Where(res))
+			ContainSubstring("must exit with 1 without the fault")), spec.Describe(res))
 	})
 })

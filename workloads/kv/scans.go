@@ -12,10 +12,10 @@ import (
 )
 
 var scanWorkload = workloads.Definition{
-	Name:   "scan",
-	Things: deleteWorkload.Things,
-	Doc:    "keys are written and deleted, and meanwhile listed by prefix, page by page",
-	For:    scanParts,
+	Name:     "scan",
+	DataName: deleteWorkload.DataName,
+	Doc:      "keys are written and deleted, and meanwhile listed by prefix, page by page",
+	For:      scanParts,
 }
 
 const (

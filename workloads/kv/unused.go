@@ -24,7 +24,7 @@ var workloadByFunction = map[string]workloads.Definition{
 // function is used.
 func WhyUnused(function string, t harness.Terms) string {
 	caller, known := workloadByFunction[function]
-	siblings := t.Promise.Base() == harness.SiblingsKept
+	siblings := t.Model.Base() == harness.SiblingsKept
 	switch {
 	case function == harness.Get, function == harness.GetLocal, function == harness.Owners:
 		return "" // the harness itself calls these

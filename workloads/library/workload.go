@@ -48,7 +48,7 @@ func Presets() []harness.Workload {
 // listingCheckers returns the checkers of the workloads that list keys.
 func listingCheckers(contents harness.Checker) []harness.Checker {
 	return append(index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy},
-		checker.Convergence(), checker.Audits())...), checker.Surviving(checker.WithFinalReads(contents)))
+		checker.Convergence(), checker.Audits())...), checker.ExceptAfterDiskLoss(checker.WithFinalReads(contents)))
 }
 
 func checkers() []harness.Checker {
@@ -58,7 +58,7 @@ func checkers() []harness.Checker {
 		keys := func(key string) bool {
 			return strings.HasPrefix(key, ownersBucket) == strict && slices.Contains(kinds, keyKind(key))
 		}
-		all = append(all, checker.Among(name, keys, checker.Surviving(c)))
+		all = append(all, checker.ForKeys(name, keys, checker.ExceptAfterDiskLoss(c)))
 	}
 
 	add("contents", false, checker.OnlyFinalReads(datatype.Contents(false)), kindCarts, kindSets)

@@ -17,7 +17,7 @@ func TestPartition(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
 // The mechanisms of Dynamo, by which the page of the job groups the specs.
 var (
@@ -31,4 +31,4 @@ var (
 	controls    = Label(mark.Subject + "Controls: weak settings that the checkers must catch")
 )
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)

@@ -26,13 +26,13 @@ const quickFaults = "fault-time=4.5s&gap-time=1.5s"
 func partitionShapes(hand int) string {
 	splits := []string{"halves", "minority", "isolate"}
 	partial := []string{"bridge", "majorities-ring", "one-way"}
-	order := runner.Stream(spec.Current(os.LookupEnv).Seed, "shapes").Perm(len(partial))
+	order := runner.RandomStream(spec.Current(os.LookupEnv).Seed, "shapes").Perm(len(partial))
 	return "partition=" + splits[hand] + "+" + partial[order[hand]]
 }
 
 var _ = DescribeTable("under random faults,",
 	func(ctx SpecContext, workload string, hand int, moreFaults ...string) {
-		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
+		spec.ExpectValid(spec.Run(ctx, os.LookupEnv, suite.Config{
 			Suite: workload, Workload: workload, Flags: quickFaults,
 			Nemesis: strings.Join(append([]string{partitionShapes(hand)}, moreFaults...), ","),
 		}))
@@ -51,7 +51,7 @@ var _ = DescribeTable("under random faults,",
 	func(ctx SpecContext, k suite.Config) {
 		k.Suite, _, _ = strings.Cut(CurrentSpecReport().LeafNodeText, ":")
 		k.Workload, k.Flags, k.Time = cmp.Or(k.Workload, k.Suite), quickFaults, 30*time.Second
-		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, k))
+		spec.ExpectValid(spec.Run(ctx, os.LookupEnv, k))
 	},
 	Entry("session: clients read their writes", quorums, simulated, limit, suite.Config{
 		Workload: "session+session-spared", Nemesis: "partition,pause",
@@ -98,7 +98,7 @@ var _ = DescribeTable("under random faults,",
 var _ = Describe("under random faults,", simulated, func() {
 	It("operator: the last copy survives any restores and wipes", recovery, limit, func(ctx SpecContext) {
 		spec.Needs("the default N, R and W", spec.CurrentQuorums(os.LookupEnv) == spec.Quorums{N: 3, R: 2, W: 2})
-		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
+		spec.ExpectValid(spec.Run(ctx, os.LookupEnv, suite.Config{
 			Suite: "operator", Workload: "aging", Nemesis: "operator=intervention", Time: time.Minute,
 		}))
 	})
@@ -109,7 +109,7 @@ var control = Label(mark.Control)
 var _ = DescribeTable("as a control,", controls,
 	func(ctx SpecContext, workload string, anomalies ...string) {
 		k := suite.Config{Suite: workload, Workload: workload, Nemesis: "partition"}
-		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, anomalies...), anomalies...)
+		spec.ExpectAnomalies(spec.RunControl(ctx, os.LookupEnv, k, anomalies...), anomalies...)
 	},
 	Entry("cart-lww: last-write-wins loses items", control, Label(mark.Short), limit,
 		"cart-lww", replica.LostWrite, datatype.LostElement),

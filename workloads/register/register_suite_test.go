@@ -17,15 +17,15 @@ func TestRegister(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 var _ = Describe("a single-writer register", func() {
 	DescribeTable("is linearizable with strict quorums and blocking read repair",
 		func(ctx SpecContext, nemesis string) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Config{
-				Suite:    spec.Suite("register", nemesis),
+			res := spec.Run(ctx, os.LookupEnv, suite.Config{
+				Suite:    spec.RunName("register", nemesis),
 				Workload: "register", Nemesis: nemesis,
 			})
 			spec.ExpectValid(res)
@@ -42,7 +42,7 @@ var _ = Describe("a single-writer register", func() {
 
 	It("is linearizable with R = 1 and W = N under membership changes",
 		Label("membership", "fault"), limit, func(ctx SpecContext) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Config{
+			res := spec.Run(ctx, os.LookupEnv, suite.Config{
 				Suite:    "register-one",
 				Workload: "register-one", Nemesis: "membership",
 			})

@@ -23,7 +23,7 @@ func Presets() []harness.Workload {
 			Read:      read,
 			Write:     write,
 			Generator: Generator,
-			Events:    []harness.Event{event.Repaired(), missedQuorumEvent(), event.CutOff()},
+			Events:    []harness.Event{event.Repaired(), missedQuorumEvent(), event.ClientPartitioned()},
 		},
 		// Fallback nodes may store writes, but do not count towards PR and PW. So any two quorums
 		// share an owner, as strict ones do.
@@ -103,7 +103,7 @@ func missedQuorumEvent() harness.Event {
 		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
 		}),
-		Needs: event.KeepsApart,
+		Needs: event.SeparatesNodes,
 	}
 }
 

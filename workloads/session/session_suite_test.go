@@ -18,17 +18,17 @@ func TestSession(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 var _ = Describe("a session", func() {
 	DescribeTable("has read-your-writes and monotonic reads",
 		func(ctx SpecContext, workload, nemesis string) {
 			// Shorter runs often have only one fault, and then no read may meet a replica that
 			// is behind its session.
-			res := spec.Play(ctx, os.LookupEnv, suite.Config{
-				Suite:    spec.Suite(workload, nemesis),
+			res := spec.Run(ctx, os.LookupEnv, suite.Config{
+				Suite:    spec.RunName(workload, nemesis),
 				Workload: workload, Nemesis: nemesis, Time: 30 * time.Second,
 			})
 			spec.ExpectValid(res)

@@ -20,7 +20,7 @@ func Presets() []harness.Workload {
 		Generator: Generator,
 		Replay:    Replay,
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
-		Events:    []harness.Event{replicaBelowFloorEvent(), event.CutOff()},
+		Events:    []harness.Event{replicaBelowFloorEvent(), event.ClientPartitioned()},
 	}
 	return workloads.Presets(session, []harness.Workload{
 		{
@@ -38,7 +38,7 @@ func Presets() []harness.Workload {
 				"such a put is refused and supersedes nothing",
 			Generator: wrongContextGenerator,
 			Checkers:  append(slices.Clone(session.Checkers), causality.Contexts()),
-			Events:    []harness.Event{replicaBelowFloorEvent(), event.CutOff(), wrongContextEvent()},
+			Events:    []harness.Event{replicaBelowFloorEvent(), event.ClientPartitioned(), wrongContextEvent()},
 		},
 		{
 			Name:      "session-repeated",
@@ -47,7 +47,7 @@ func Presets() []harness.Workload {
 			Write:     harness.WriteOptions{W: 2, Strict: true, Attempts: 4},
 			Generator: noFloorGenerator,
 			Replay:    noFloorReplay,
-			Checkers:  checkers(checker.Claims{Mode: checker.Strict, Repeats: true}),
+			Checkers:  checkers(checker.Claims{Mode: checker.Strict, RetriesPuts: true}),
 			Events:    []harness.Event{retriedPutEvent()},
 		},
 		{
@@ -75,7 +75,7 @@ func Presets() []harness.Workload {
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1},
 			Generator: finalReadSweepGenerator,
 			Replay:    noFloorReplay,
-			Checkers:  checkers(checker.Claims{Mode: checker.Strict, Uncompared: true}),
+			Checkers:  checkers(checker.Claims{Mode: checker.Strict, NoAntiEntropy: true}),
 			Events:    []harness.Event{staleReplicaEvent()},
 		},
 	})
@@ -100,7 +100,7 @@ func staleReplicaEvent() harness.Event {
 					return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
 				})
 		}),
-		Needs: event.KeepsApart,
+		Needs: event.SeparatesNodes,
 	}
 }
 
@@ -133,7 +133,7 @@ func retriedPutEvent() harness.Event {
 			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
 		// a shorter run may not have any
-		Needs: func(p harness.Plan) bool { return event.KeepsApart(p) && p.Time >= 30*time.Second },
+		Needs: func(p harness.Plan) bool { return event.SeparatesNodes(p) && p.Time >= 30*time.Second },
 	}
 }
 

@@ -19,12 +19,12 @@ import (
 func ExpectValid(res harness.Result) {
 	ginkgo.GinkgoHelper()
 	if res.Verdict != harness.Valid {
-		failWithVerdict(res, Where(res))
+		failWithVerdict(res, Describe(res))
 	}
 }
 
 // failWithVerdict fails the spec. Ginkgo keeps only its first failure, which may be a step of a
-// script, so [Tell] gets the explanation separately.
+// script, so [PrintSummary] gets the explanation separately.
 func failWithVerdict(res harness.Result, explanation string) {
 	ginkgo.GinkgoHelper()
 	noteViolation(res)
@@ -39,7 +39,7 @@ func ExpectAnomalies(res harness.Result, kinds ...string) {
 	if rest := withoutKinds(res, kinds); len(rest.Findings) > 0 {
 		addHiddenEntry("verdict", string(rest.Verdict))
 		addHiddenEntry("cause", causeOf(rest))
-		failWithVerdict(rest, Where(rest))
+		failWithVerdict(rest, Describe(rest))
 	}
 
 	for _, kind := range kinds {
@@ -47,7 +47,7 @@ func ExpectAnomalies(res harness.Result, kinds ...string) {
 			addHiddenEntry("verdict", "no "+kind)
 			addHiddenEntry("cause", "")
 			res.Findings = nil
-			ginkgo.Fail("the checkers did not detect the expected " + kind + "\n" + Where(res))
+			ginkgo.Fail("the checkers did not detect the expected " + kind + "\n" + Describe(res))
 		}
 	}
 }
@@ -95,9 +95,9 @@ func causeOf(res harness.Result) string {
 // storyLinesMax limits the explanation of a failure. The report has the rest.
 const storyLinesMax = 3
 
-// Where returns the verdict, its explanation, the path of the report and the command that repeats
-// the run, for the message of an assertion.
-func Where(res harness.Result) string {
+// Describe returns the verdict, its explanation, the path of the report and the command that
+// repeats the run, for the message of an assertion.
+func Describe(res harness.Result) string {
 	lines := slices.Clone(res.Reasons)
 	if lead := leadingAnomaly(res); len(lead.Story) > 0 && len(lines) > 0 {
 		lines = append(lines[:1], lead.Story[:min(len(lead.Story), storyLinesMax)]...)

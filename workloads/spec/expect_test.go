@@ -13,11 +13,11 @@ func TestFailedControlExplainsOnlyItsEarliestUnintendedViolation(t *testing.T) {
 		{Checker: "lost-writes", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "lost-write"}}},
 		{Checker: "audits", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{
 			{Kind: invariantkind.LostCopy, Invariant: "effect", At: 2, Story: []string{"The effect."}},
-			{Kind: invariantkind.Neglected, Invariant: "cause", At: 1, Story: []string{"The cause."}},
+			{Kind: invariantkind.SkippedStep, Invariant: "cause", At: 1, Story: []string{"The cause."}},
 		}},
 	}}, []string{"lost-write"})
 
-	got := Where(res)
+	got := Describe(res)
 	if causeOf(res) != "cause" || !strings.Contains(got, "\nThe cause.\n") || strings.Contains(got, "durability") {
 		t.Errorf("got the cause %q and:\n%s\nwant only the earlier invariant", causeOf(res), got)
 	}

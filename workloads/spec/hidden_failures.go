@@ -23,7 +23,7 @@ var _ = ginkgo.ReportAfterSuite("no failed run is hidden", func(r ginkgo.Report)
 // noteViolation makes the suite fail if a checker has proven a violation in a run.
 func noteViolation(res harness.Result) {
 	if slices.ContainsFunc(res.Findings, scenario.IsViolation) {
-		addHiddenEntry("violation", Where(res))
+		addHiddenEntry("violation", Describe(res))
 	}
 }
 

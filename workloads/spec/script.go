@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// RunScript is [Play] for a run that a script drives; see package scenario.
+// RunScript is [Run] for a run that a script drives; see package scenario.
 func RunScript(
 	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script runner.Script,
 ) harness.Result {
@@ -125,7 +125,7 @@ func scriptSettings(
 	}, random, labels)
 
 	if get("SEED") == "" && (!own || repetition > 0) {
-		s.Seed = 1 + uint64(runner.Stream(uint64(random), fmt.Sprint("repetition ", repetition)).Uint32())
+		s.Seed = 1 + uint64(runner.RandomStream(uint64(random), fmt.Sprint("repetition ", repetition)).Uint32())
 	}
 	if !own { // so that the seed of the run is the value for SEED
 		k.Seed = cmp.Or(k.Seed, s.Seed)

@@ -18,11 +18,11 @@ import (
 
 // Settings are the environment variables that apply to all runs of a suite.
 type Settings struct {
-	Cluster string        // docker, k8s or sim
-	Insists bool          // CLUSTER was set, so another cluster must not be used instead
-	Seed    uint64        // for operations and faults
-	Time    time.Duration // length of the load
-	Results string        // folder for results; empty: nothing is written
+	Cluster         string        // docker, k8s or sim
+	RequiresCluster bool          // CLUSTER was set, so another cluster must not be used instead
+	Seed            uint64        // for operations and faults
+	Time            time.Duration // length of the load
+	Results         string        // folder for results; empty: nothing is written
 }
 
 // Read reads the settings. lookup is os.LookupEnv, or a function of a test. An empty value counts
@@ -46,7 +46,7 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 
 	chosen := labels != ""
 	set("CLUSTER", func(v string) error {
-		s.Cluster, s.Insists, chosen = v, true, true
+		s.Cluster, s.RequiresCluster, chosen = v, true, true
 		if !slices.Contains(launch.Clusters(), v) {
 			return errors.New("must be one of " + strings.Join(launch.Clusters(), ", "))
 		}
@@ -103,13 +103,13 @@ func (s Settings) seedFor(run string) uint64 {
 	if s.isPlainTest() {
 		return s.Seed
 	}
-	return uint64(runner.Stream(s.Seed, run).Uint32())
+	return uint64(runner.RandomStream(s.Seed, run).Uint32())
 }
 
-// Settle returns the settings for this machine. If Docker does not answer and was not asked for by
-// name, it switches to the simulation and returns a warning.
-func (s Settings) Settle(reachDocker func() error) (_ Settings, warning string) {
-	if s.Insists || s.Cluster != "docker" || reachDocker() == nil {
+// WithAvailableCluster returns the settings for this machine. If Docker does not answer and was not
+// asked for by name, it switches to the simulation and returns a warning.
+func (s Settings) WithAvailableCluster(reachDocker func() error) (_ Settings, warning string) {
+	if s.RequiresCluster || s.Cluster != "docker" || reachDocker() == nil {
 		return s, ""
 	}
 	s.Cluster = "sim"
@@ -121,10 +121,10 @@ func (s Settings) Settle(reachDocker func() error) (_ Settings, warning string) 
 `
 }
 
-// Limit returns how long a run may take in total: building images the first time, the load,
+// RunTimeLimit returns how long a run may take in total: building images the first time, the load,
 // convergence, final reads and checking. Ginkgo needs it while it builds its tree, before the
 // other settings are known.
-func Limit(lookup func(string) (string, bool)) time.Duration {
+func RunTimeLimit(lookup func(string) (string, bool)) time.Duration {
 	s, _ := Read(lookup, 0, "") // the run reports errors
 	return s.Time + 8*time.Minute
 }

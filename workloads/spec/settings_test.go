@@ -23,7 +23,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 		},
 		{
 			name: "chosen by cluster", env: map[string]string{"CLUSTER": "sim"},
-			want: Settings{Cluster: "sim", Insists: true, Seed: 9, Time: 30 * time.Second, Results: results},
+			want: Settings{Cluster: "sim", RequiresCluster: true, Seed: 9, Time: 30 * time.Second, Results: results},
 		},
 		{name: "chosen by label", labels: "pause", want: Settings{
 			Cluster: "docker", Seed: 9,
@@ -37,7 +37,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 			"CLUSTER": "sim", "SEED": "7", "TIME": "2m",
 			"RESULTS": "/r",
 		}, labels: "pause", want: Settings{
-			Cluster: "sim", Insists: true,
+			Cluster: "sim", RequiresCluster: true,
 			Seed: 7, Time: 2 * time.Minute, Results: "/r",
 		}},
 		{name: "seed", env: map[string]string{"SEED": "seven"}, bad: true},
@@ -68,13 +68,13 @@ func TestWithoutDockerRunsAreSimulatedUnlessCLUSTERIsSet(t *testing.T) {
 		{name: "engine", s: Settings{Cluster: "docker"}, reach: some, want: "docker"},
 		{name: "no engine", s: Settings{Cluster: "docker"}, reach: none, want: "sim", warns: true},
 		{
-			name: "no engine, CLUSTER=docker", s: Settings{Cluster: "docker", Insists: true},
+			name: "no engine, CLUSTER=docker", s: Settings{Cluster: "docker", RequiresCluster: true},
 			reach: none,
 			want:  "docker",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, warning := c.s.Settle(c.reach)
+			got, warning := c.s.WithAvailableCluster(c.reach)
 			if got.Cluster != c.want || strings.Contains(warning, "SIMULATED") != c.warns {
 				t.Errorf("got %s and warning %q, want %s and warning %t", got.Cluster, warning, c.want, c.warns)
 			}
@@ -87,7 +87,7 @@ func TestLimitExceedsTheLoad(t *testing.T) {
 		"":   8*time.Minute + 10*time.Second,
 		"2m": 10 * time.Minute, "soon": 8 * time.Minute,
 	} {
-		if got := Limit(func(string) (string, bool) { return value, true }); got != want {
+		if got := RunTimeLimit(func(string) (string, bool) { return value, true }); got != want {
 			t.Errorf("TIME=%s: got %v, want %v", value, got, want)
 		}
 	}

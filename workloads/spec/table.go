@@ -15,14 +15,14 @@ import (
 // cellSeparator separates the cells of a row.
 const cellSeparator = " " + mark.Row + " "
 
-// Expects names the kind of anomaly that a control must find, for the table.
-func Expects(kind string) {
+// RecordExpectedAnomaly names the kind of anomaly that a control must find, for the table.
+func RecordExpectedAnomaly(kind string) {
 	addHiddenEntry("expects", kind)
 }
 
-// Tell prints a table of the runs of a suite, and below it why specs failed. Use it in
+// PrintSummary prints a table of the runs of a suite, and below it why specs failed. Use it in
 // ReportAfterSuite.
-func Tell(r ginkgo.Report) { fmt.Print(formatRuns(r)) }
+func PrintSummary(r ginkgo.Report) { fmt.Print(formatRuns(r)) }
 
 func formatRuns(r ginkgo.Report) string {
 	var rows, notes strings.Builder
@@ -97,7 +97,8 @@ func formatEnding(s ginkgo.SpecReport) string {
 	return notes.String()
 }
 
-// addHiddenEntry records a fact about the current spec for [Tell]. The last value of a name counts.
+// addHiddenEntry records a fact about the current spec for [PrintSummary]. The last value of a name
+// counts.
 func addHiddenEntry(name, value string) {
 	ginkgo.AddReportEntry(name, value, ginkgo.ReportEntryVisibilityNever)
 }

@@ -13,7 +13,8 @@ func mergeStoreOptions(parts []harness.Workload) (all harness.StoreOptions, err 
 		for _, other := range parts[:i] {
 			if p.Store != other.Store && (affectsOtherWorkloads(p.Store) || affectsOtherWorkloads(other.Store)) ||
 				!mergeNonZeroFields(&other.Store, p.Store) {
-				return all, fmt.Errorf("%s and %s %w: they need different node settings", other.Name, p.Name, ErrApart)
+				return all, fmt.Errorf("%s and %s %w: they need different node settings", other.Name, p.Name,
+					ErrIncompatible)
 			}
 		}
 		mergeNonZeroFields(&all, p.Store)

@@ -19,7 +19,7 @@ var defaultRateByWorkload = map[string]float64{
 
 const otherWorkloadRate = 30 // that of other workloads
 
-func isThirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
+func isThirdParty(w harness.Workload) bool { return w.Terms.Model != "" }
 
 // Mixable reports whether a built-in workload of a third-party store can run beside others.
 // Transactions cannot, because their keys are in their arguments.
@@ -28,22 +28,22 @@ func Mixable(w harness.Workload) bool { return isThirdParty(w) && w.FinalRead ==
 // adaptForThirdParty adds to w what the run of a third-party store needs. The parts share the rate.
 func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
 	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
-	w.Terms.Says = describeChecks(parts)
-	w.KeepsRate, w.UnsettledPerKey = true, true
+	w.Terms.Guarantee = describeChecks(parts)
+	w.KeepsRate, w.UnconvergedPerKey = true, true
 	for _, p := range parts {
 		if !Mixable(p) {
-			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
+			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrIncompatible)
 		}
 		w.KeepsRate = w.KeepsRate && p.KeepsRate
-		w.Rest, w.Rereads = max(w.Rest, p.Rest), w.Rereads || p.Rereads
+		w.KeyIdleTime, w.Rereads = max(w.KeyIdleTime, p.KeyIdleTime), w.Rereads || p.Rereads
 		w.LocalReads, w.CrashReads = w.LocalReads || p.LocalReads, w.CrashReads || p.CrashReads
 		w.Adjustable = slices.DeleteFunc(w.Adjustable, func(flag string) bool {
 			return !slices.Contains(p.Adjustable, flag)
 		})
 		w.Events = append(w.Events, requiredEvents(p)...)
-		if p.Unsettled != nil {
-			w.Unsettled = combineUnconvergedKeys(parts)
-			w.UnsettledPerKey = w.UnsettledPerKey && p.UnsettledPerKey
+		if p.UnconvergedKeys != nil {
+			w.UnconvergedKeys = combineUnconvergedKeys(parts)
+			w.UnconvergedPerKey = w.UnconvergedPerKey && p.UnconvergedPerKey
 		}
 	}
 
@@ -60,24 +60,24 @@ func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.W
 // describeChecks names what the parts check: the store's model, and the invariants of those that
 // check no more than that.
 func describeChecks(parts []harness.Workload) string {
-	model := parts[0].Terms.Promise
+	model := parts[0].Terms.Model
 	var invariants []string
 	var checking []harness.Workload
 	for _, p := range parts {
-		if strings.HasPrefix(p.Terms.Says, model.Says("")) {
+		if strings.HasPrefix(p.Terms.Guarantee, model.Describe("")) {
 			checking = append(checking, p)
 		} else {
-			invariants = append(invariants, p.Terms.Says)
+			invariants = append(invariants, p.Terms.Guarantee)
 		}
 	}
 
 	switch len(checking) {
 	case 0:
 	case 1:
-		invariants = slices.Insert(invariants, 0, checking[0].Terms.Says)
+		invariants = slices.Insert(invariants, 0, checking[0].Terms.Guarantee)
 	default:
 		things := fmt.Sprintf("%d workloads at once", len(checking))
-		invariants = slices.Insert(invariants, 0, model.Says(things))
+		invariants = slices.Insert(invariants, 0, model.Describe(things))
 	}
 	return strings.Join(invariants, " and ")
 }
@@ -102,7 +102,7 @@ func requiredEvents(p harness.Workload) (all []harness.Event) {
 func combineUnconvergedKeys(parts []harness.Workload) func(context.Context, []harness.Op) []string {
 	return func(ctx context.Context, h []harness.Op) (keys []string) {
 		for _, p := range parts {
-			unsettled := p.Unsettled
+			unsettled := p.UnconvergedKeys
 			if unsettled == nil {
 				unsettled = divergentKeys
 			}
@@ -112,7 +112,7 @@ func combineUnconvergedKeys(parts []harness.Workload) func(context.Context, []ha
 	}
 }
 
-// divergentKeys is the default of [harness.Workload.Unsettled].
+// divergentKeys is the default of [harness.Workload.UnconvergedKeys].
 func divergentKeys(_ context.Context, h []harness.Op) (keys []string) {
 	states := map[string]string{}
 	for _, op := range h {

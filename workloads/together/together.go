@@ -15,8 +15,8 @@ import (
 // Separator stands between the names of the workloads.
 const Separator = "+"
 
-// ErrApart means that workloads cannot share a run.
-var ErrApart = errors.New("cannot run together")
+// ErrIncompatible means that workloads cannot share a run.
+var ErrIncompatible = errors.New("cannot run together")
 
 // Workload runs all parts at the same time. Each has its own keys and its own checkers. Nodes get
 // the settings of all parts. For the reference store, their required events are dropped.
@@ -29,7 +29,7 @@ func Workload(parts ...harness.Workload) (harness.Workload, error) {
 	names, docs := make([]string, len(parts)), make([]string, len(parts))
 	for i, p := range parts {
 		if slices.Contains(names, p.Name) {
-			return harness.Workload{}, fmt.Errorf("%s %w with itself", p.Name, ErrApart)
+			return harness.Workload{}, fmt.Errorf("%s %w with itself", p.Name, ErrIncompatible)
 		}
 		names[i], docs[i] = p.Name, p.Doc
 	}
@@ -131,7 +131,7 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 				own = append(own, c)
 			}
 		}
-		all = append(all, checker.AllAmong(p.Name, namespaceFor(p).owns, own...)...)
+		all = append(all, checker.ForWorkloadKeys(p.Name, namespaceFor(p).owns, own...)...)
 	}
 	return append(all, last...)
 }
@@ -143,7 +143,7 @@ type checkerWithOwnPlan struct {
 	workload harness.Workload
 }
 
-func (c checkerWithOwnPlan) Brief(p harness.Plan) harness.Checker {
+func (c checkerWithOwnPlan) WithPlan(p harness.Plan) harness.Checker {
 	p.Workload, p.Read, p.Write = c.workload.Name, c.workload.Read, c.workload.Write
-	return c.needs.Brief(p)
+	return c.needs.WithPlan(p)
 }

@@ -101,7 +101,7 @@ func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 		"library sessions":      {preset("session-library"), cart.Workload()},
 		"different hint limits": {preset("cart-full"), register.Workload(), preset("cart-deleted-full")},
 	} {
-		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
+		if _, err := Workload(parts...); !errors.Is(err, ErrIncompatible) {
 			t.Errorf("%s: got %v, want ErrApart", name, err)
 		}
 	}

@@ -18,17 +18,17 @@ func TestTombstone(t *testing.T) {
 }
 
 // Ginkgo builds its specs before flags are parsed, so the timeout comes from the environment.
-var limit = SpecTimeout(spec.Limit(os.LookupEnv))
+var limit = SpecTimeout(spec.RunTimeLimit(os.LookupEnv))
 
-var _ = ReportAfterSuite("runs", spec.Tell)
+var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 // A run has to collect a tombstone and then write its key again. Collection needs all nodes, so
 // under partitions it takes about 20 seconds, and a run of one minute often misses the event.
 var _ = DescribeTable(
 	"tombstone collection neither resurrects deleted carts nor loses new writes",
 	func(ctx SpecContext, nemesis string, length time.Duration) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Config{
-			Suite:    spec.Suite("cart-deleted", nemesis),
+		res := spec.Run(ctx, os.LookupEnv, suite.Config{
+			Suite:    spec.RunName("cart-deleted", nemesis),
 			Workload: "cart-deleted", Nemesis: nemesis, Time: length,
 		})
 		spec.ExpectValid(res)

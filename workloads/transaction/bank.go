@@ -24,7 +24,7 @@ import (
 // and accounts may be overdrawn, so a store needs no preparation.
 var Bank = workloads.Definition{
 	Name:         "bank",
-	Things:       "bank accounts",
+	DataName:     "bank accounts",
 	Doc:          "transfers between accounts must keep the total constant",
 	Transactions: true,
 	Clients:      defaultClients,
@@ -36,8 +36,8 @@ var Bank = workloads.Definition{
 			isolation.BankChecker(isolation.BankOptions{Total: new(int64), Overdrafts: true}),
 			property.WithProperties(batch.NewWholeChecker("lasting", checkFinalBalances)),
 		}
-		if t.Promise != harness.StrictSerializable {
-			p.Unsettled = func(_ context.Context, h []harness.Op) []string {
+		if t.Model != harness.StrictSerializable {
+			p.UnconvergedKeys = func(_ context.Context, h []harness.Op) []string {
 				b := computeBalanceBounds(h)
 				return slices.DeleteFunc(slices.Clone(accounts), b.hasValidFinalBalances)
 			}
@@ -166,5 +166,5 @@ func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 		doubts = append(doubts, "no transfer was acknowledged")
 	}
 	checked := fmt.Sprintf("%d accounts after %s", len(accounts), story.Count(b.transfers, "transfer", "transfers"))
-	return found.Among(b.transfers).Finding(checked, doubts, map[string]float64{"transfers": float64(b.transfers)})
+	return found.WithCases(b.transfers).Finding(checked, doubts, map[string]float64{"transfers": float64(b.transfers)})
 }

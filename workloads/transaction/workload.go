@@ -24,7 +24,7 @@ const (
 // ListAppend is the workload whose transactions read lists and append to them.
 var ListAppend = workloads.Definition{
 	Name:         "txn-list-append",
-	Things:       "transactions on lists",
+	DataName:     "transactions on lists",
 	Doc:          "transactions read and append to several lists; finds the most anomalies",
 	Transactions: true,
 	Clients:      defaultClients,
@@ -34,7 +34,7 @@ var ListAppend = workloads.Definition{
 // Register is the workload whose transactions read and write registers.
 var Register = workloads.Definition{
 	Name:         "txn-rw-register",
-	Things:       "transactions on registers",
+	DataName:     "transactions on registers",
 	Doc:          "transactions read and write several registers",
 	Transactions: true,
 	Clients:      defaultClients,
@@ -48,11 +48,11 @@ func microOpParts(t harness.Terms, registers bool) (p workloads.Parts, err error
 	p.Generator = withRateLimit(txnGenerator{registers: registers})
 	p.Invoke = keyPrefix(t.Prefix).invokeTxn
 	p.FinalRead = func(key string) harness.Op { return newTxnOp([]txn.MicroOp{{F: txn.Read, Key: key}}) }
-	checker := isolation.Checker(isolation.Options{Model: t.Promise, Registers: registers})
-	p.Checks = []property.Check{property.WithProperties(checker, property.OfModel(t.Promise)...)}
-	if t.Promise != harness.StrictSerializable {
+	checker := isolation.Checker(isolation.Options{Model: t.Model, Registers: registers})
+	p.Checks = []property.Check{property.WithProperties(checker, property.OfModel(t.Model)...)}
+	if t.Model != harness.StrictSerializable {
 		final := newFinalStateChecker(registers)
-		p.Checkers, p.Unsettled = final.checkers(), final.unconvergedKeys
+		p.Checkers, p.UnconvergedKeys = final.checkers(), final.unconvergedKeys
 	}
 	return p, nil
 }
@@ -60,14 +60,14 @@ func microOpParts(t harness.Terms, registers bool) (p workloads.Parts, err error
 // checkRequirements returns an error unless the store claims one of the models and its clients have
 // the functions.
 func checkRequirements(t harness.Terms, models []harness.ConsistencyModel, functions ...string) error {
-	if t.Repair == harness.RepairNever && t.Promise != harness.StrictSerializable {
+	if t.Repair == harness.RepairNever && t.Model != harness.StrictSerializable {
 		return errors.New("checks the final state of all replicas, so it needs a store that repairs them")
 	}
-	if err := workloads.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Promise) {
+	if err := workloads.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Model) {
 		return err
 	}
 	return fmt.Errorf("needs a store that guarantees %s or a stronger isolation model, not %s "+
-		"(name one with --promises)", models[0], t.Promise)
+		"(name one with --promises)", models[0], t.Model)
 }
 
 func withRateLimit(g harness.Generator) func(harness.Setup) harness.Generator {

@@ -17,17 +17,17 @@ import (
 const (
 	// Unavailable is a request that failed although the contacted node could reach a quorum.
 	Unavailable = "unavailable"
-	// AckedShort is a strict request that succeeded although too few of the key's owners were
-	// reachable.
-	AckedShort = "acked-short"
+	// AckedWithoutQuorum is a strict request that succeeded although too few of the key's owners
+	// were reachable.
+	AckedWithoutQuorum = "acked-short"
 	// Misrouted is a write that had to be forwarded, although its client uses client-side routing
 	// and had time to learn the layout.
 	Misrouted = "misrouted"
 	// OutOfService is a node that fails every request without a fault, while the other nodes work.
 	OutOfService = "out-of-service"
-	// Blamed is a valid request that the store rejected as invalid, or stored data that it could
-	// not read.
-	Blamed = "blamed"
+	// WronglyRejected is a valid request that the store rejected as invalid, or stored data that it
+	// could not read.
+	WronglyRejected = "blamed"
 	// Detour is a request that was slow, or bypassed an owner, without a fault that explains it.
 	Detour = "detour"
 	// HiddenWrite is a read that lacks a write which the same nodes had acknowledged well before.
@@ -63,8 +63,8 @@ const checkerName = "availability"
 
 func (c checker) Name() string { return checkerName }
 
-// Brief returns a copy of the checker that knows the run's plan.
-func (c checker) Brief(p harness.Plan) harness.Checker {
+// WithPlan returns a copy of the checker that knows the run's plan.
+func (c checker) WithPlan(p harness.Plan) harness.Checker {
 	c.plan = &p
 	return c
 }
@@ -109,7 +109,8 @@ func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 func (c checker) checkRequiredOutcomes(
 	ctx context.Context, h *batch.History, figures map[string]float64,
 ) harness.Finding {
-	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, HiddenWrite, AckedShort, Misrouted, Detour)
+	found := finding.Collect(c.terms, OutOfService, WronglyRejected, Unavailable, HiddenWrite, AckedWithoutQuorum,
+		Misrouted, Detour)
 	j := newModel(*c.plan, h)
 	for lines := range h.Batches() {
 		j.beginBatch(lines)
@@ -135,7 +136,7 @@ func (c checker) checkRequiredOutcomes(
 
 	j.reportOutOfServiceNodes(found)
 	figures["owed"], figures["unserved"] = float64(j.required), float64(j.unserved)
-	return found.Among(j.required).Finding(
+	return found.WithCases(j.required).Finding(
 		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request", "requests"), j.required),
 		doubts,
 		figures,

@@ -26,7 +26,7 @@ const (
 // nodes, than the active faults justify. It returns "" for a normal request. Fallback nodes and
 // timeouts mask many bugs from all other checkers.
 func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.Reach) string {
-	if !harness.Simulated(m.plan.World) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
+	if !harness.Simulated(m.plan.Backend) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
 		!m.mustAcceptAsValid(r) || !r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
 		return ""
 	}

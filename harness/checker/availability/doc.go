@@ -20,6 +20,6 @@
 // [Unavailable].
 //
 // With W = 3, both failures would be allowed. With strict quorums the reverse check also applies:
-// if y's owners are n1, n3 and n4, then an acknowledgement of its put is [AckedShort], because
-// only one owner was reachable.
+// if y's owners are n1, n3 and n4, then an acknowledgement of its put is [AckedWithoutQuorum],
+// because only one owner was reachable.
 package availability

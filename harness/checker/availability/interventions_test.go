@@ -31,8 +31,8 @@ func checkIntervention(t *testing.T, in harness.Intervention, impaired condition
 		}
 	}
 
-	return checker{}.Brief(harness.Plan{
-		World: "sim", Nodes: nodes{"n1", "n2", "n3"},
+	return checker{}.WithPlan(harness.Plan{
+		Backend: "sim", Nodes: nodes{"n1", "n2", "n3"},
 		Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2},
 	}).Check(t.Context(), h)
 }

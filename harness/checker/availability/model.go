@@ -151,7 +151,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	defer m.recordIssuedContext(r)
 
 	if r.Done.Blamed && m.mustAcceptAsValid(r) {
-		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainWrongRejection(r) })
+		c.Add(WronglyRejected, r.Inv.Index, func() harness.Anomaly { return explainWrongRejection(r) })
 	}
 	if m.plan.Store.RequestsMax > 0 {
 		return // any node may have shed the request, and the history does not record load
@@ -176,7 +176,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	owners := m.owners[r.Inv.Key]
 	if strict && r.Done.Kind == harness.OK && need > 0 && len(owners) > 0 {
 		if most := at.MostOwners(r.Inv.Node, owners); most < need {
-			c.Add(AckedShort, most-need, func() harness.Anomaly {
+			c.Add(AckedWithoutQuorum, most-need, func() harness.Anomaly {
 				return m.explainImpossibleQuorum(r, owners, most, need)
 			})
 		}
@@ -197,7 +197,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	}
 
 	m.unserved++
-	if harness.Simulated(m.plan.World) {
+	if harness.Simulated(m.plan.Backend) {
 		c.Add(Unavailable, r.Inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
 	}
 }
@@ -222,7 +222,7 @@ const layoutLearningTime = 12 * time.Second
 // although it had time to learn the layout and no fault was active.
 func (m *availabilityModel) isMisrouted(r calls.Call) bool {
 	knows := layoutLearningTime
-	if harness.Simulated(m.plan.World) { // it fetches the layout during its first request
+	if harness.Simulated(m.plan.Backend) { // it fetches the layout during its first request
 		knows = m.firstRequestAt[r.Inv.Process] + healthyLatencyMax
 	}
 	return m.plan.Store.Routed && r.Done.Meta != nil && r.Done.Meta.Forwarded &&
@@ -254,7 +254,7 @@ func (m *availabilityModel) isStoreAccountable(r calls.Call, at *timeline.Reach)
 // respond, so it needs no time for failure detection.
 func (m *availabilityModel) mustSatisfySession(r calls.Call, issued issuedContext, at *timeline.Reach) bool {
 	return m.owners != nil && len(at.ReadOnly) == 0 && issued.till <= r.Inv.Time && m.timeline.Unchanged(issued.from,
-		r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, issued.node)
+		r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.CanReach(r.Inv.Node, issued.node)
 }
 
 // recordIssuedContext records the context that a response returned.
@@ -319,9 +319,9 @@ func (m *availabilityModel) reportOutOfServiceNodes(c *finding.Collector) {
 
 func (m *availabilityModel) explainUnserved(r calls.Call, at *timeline.Reach) harness.Anomaly {
 	why := "No fault was active"
-	if in := m.timeline.InForce(r.Inv.Time); at != m.timeline.Healthy {
+	if in := m.timeline.DescribeActiveFaults(r.Inv.Time); at != m.timeline.Healthy {
 		why = fmt.Sprintf("The active faults were %s, which left %s in reach",
-			strings.Join(in, ", "), story.Nodes(at.HeardBy(r.Inv.Node)))
+			strings.Join(in, ", "), story.Nodes(at.ReachableFrom(r.Inv.Node)))
 	}
 
 	out := anomalyOf(r,
@@ -362,7 +362,7 @@ func (m *availabilityModel) explainImpossibleQuorum(
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
 			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time), need),
 		fmt.Sprintf("Owners are %s, of which %d at most could be reached; the active faults were %s.",
-			story.Nodes(owners), most, strings.Join(m.timeline.InForce(r.Inv.Time), ", ")),
+			story.Nodes(owners), most, strings.Join(m.timeline.DescribeActiveFaults(r.Inv.Time), ", ")),
 	)
 }
 

@@ -42,7 +42,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 					Nodes: all, Reaches: map[string]*timeline.Reach{},
 					Windows: []timeline.Window{{
 						Fault: c.fault, Begun: 10 * s, From: 10 * s,
-						HeldTill: 20 * s, To: 20 * s,
+						LastConfirmedActive: 20 * s, To: 20 * s,
 					}},
 				},
 			}
@@ -88,7 +88,7 @@ func TestRoutingClientMustLearnLayout(t *testing.T) {
 				plan: harness.Plan{Store: harness.StoreOptions{Routed: c.routed}},
 				timeline: &timeline.Timeline{Windows: []timeline.Window{{
 					Fault: harness.Fault{Kind: "membership"},
-					Begun: 10 * s, From: 10 * s, HeldTill: 18 * s, To: 20 * s,
+					Begun: 10 * s, From: 10 * s, LastConfirmedActive: 18 * s, To: 20 * s,
 				}}},
 			}
 			r := calls.Call{

@@ -53,7 +53,7 @@ func checkCausal(ctx context.Context, x *index.Index) harness.Finding {
 	if batches > 1 {
 		checked += ", without the dependencies between batches of keys"
 	}
-	return c.Among(checkedReads).Finding(checked, nil, map[string]float64{
+	return c.WithCases(checkedReads).Finding(checked, nil, map[string]float64{
 		"reads": float64(checkedReads), "unjudged": float64(open), "sessions": float64(len(sessions)),
 	})
 }
@@ -173,7 +173,7 @@ func (s *vectorClockSweep) applyResponse(h writeOrResponseRef, k *index.Key, lin
 	if a.Write != index.None {
 		set = k.Writes[a.Write].Covered
 	} else {
-		for _, w := range k.Seen(a) {
+		for _, w := range k.ObservedWrites(a) {
 			if w >= 0 {
 				clock = clock.Union(s.writeVectors[h.key][w])
 			}
@@ -245,7 +245,7 @@ func (m missedDependency) explain(x *index.Index) harness.Anomaly {
 				learnt.Index,
 				get.Process,
 			),
-			k.TellAnswer(a) + ".",
+			k.DescribeAnswer(a) + ".",
 		}, x.FaultsDuring(put.Time, k.Lines[a.Done].Time)...),
 	}
 }

@@ -71,7 +71,7 @@ func (foreignContextChecker) check(ctx context.Context, h []harness.Op) harness.
 		}
 	}
 
-	return c.Among(offered).Finding(
+	return c.WithCases(offered).Finding(
 		story.Count(offered, "write", "writes")+" with the context of another key",
 		nil,
 		map[string]float64{"offered": float64(offered)},

@@ -61,7 +61,7 @@ func checkMultiValueRegister(ctx context.Context, x *index.Index) harness.Findin
 		"keys": float64(keys), "unjudged": float64(skipped),
 		"linearizable_keys": float64(keys - broken),
 	}
-	return c.Among(keys).Finding(story.Count(keys, "key", "keys"), nil, figures)
+	return c.WithCases(keys).Finding(story.Count(keys, "key", "keys"), nil, figures)
 }
 
 // orderedOp is a get or a write with its position (block) in the only possible order.
@@ -188,9 +188,9 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 				story.Op(a),
 				story.Op(b),
 			),
-			k.TellAnswer(
+			k.DescribeAnswer(
 				&k.Answers[con.a.answer],
-			) + ".", k.TellAnswer(&k.Answers[con.b.answer]) + ".",
+			) + ".", k.DescribeAnswer(&k.Answers[con.b.answer]) + ".",
 		}
 		return out
 	}
@@ -209,7 +209,7 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 
 	for _, o := range []orderedOp{con.a, con.b} {
 		if o.answer != index.None {
-			out.Story = append(out.Story, k.TellAnswer(&k.Answers[o.answer])+".")
+			out.Story = append(out.Story, k.DescribeAnswer(&k.Answers[o.answer])+".")
 		}
 	}
 	return out

@@ -118,7 +118,7 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 		figures["stale_final_keys"] = float64(staleKeys)
 		checked += ", and in the final reads, which were stale for " + story.Count(staleKeys, "key", "keys")
 	}
-	return c.Among(afterWrite).Finding(checked, nil, figures)
+	return c.WithCases(afterWrite).Finding(checked, nil, figures)
 }
 
 // readCounts are the numbers of reads of a key.
@@ -172,7 +172,7 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 
 		var s staleRead
 		if !a.Covered.Covers(acked) {
-			s = measureStaleness(k, g, acked, t.Doubles)
+			s = measureStaleness(k, g, acked, t.MayApplyTwice)
 		}
 		if newest != index.None {
 			n.afterWrite++
@@ -223,7 +223,7 @@ func explainStale(k *index.Key, x *index.Index, s staleRead) harness.Anomaly {
 			story.Op(put),
 			s.age.Seconds(),
 		),
-		k.TellAnswer(a) + ".",
+		k.DescribeAnswer(a) + ".",
 	}
 	if len(s.missing) > 1 {
 		out.Story[0] += fmt.Sprintf(" It lacks %d acknowledged writes in all.", len(s.missing))

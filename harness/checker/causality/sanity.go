@@ -44,8 +44,8 @@ func checkSiblingSanity(ctx context.Context, x *index.Index) harness.Finding {
 				break // the verdict will be unknown, unless a violation was already found
 			}
 			answers++
-			checkSiblingOrigins(k, c, a, x.Terms.Doubles)
-			checkSupersededSiblings(k, c, a, x.Terms.Doubles)
+			checkSiblingOrigins(k, c, a, x.Terms.MayApplyTwice)
+			checkSupersededSiblings(k, c, a, x.Terms.MayApplyTwice)
 			checkPutInOwnResponse(k, c, a)
 			checkEqualContextSiblings(k, c, first, int32(i))
 		}
@@ -65,7 +65,7 @@ func checkSiblingSanity(ctx context.Context, x *index.Index) harness.Finding {
 		"keys",
 	)
 
-	f := c.Among(answers).Finding(checked, nil, map[string]float64{
+	f := c.WithCases(answers).Finding(checked, nil, map[string]float64{
 		"answers":          float64(answers),
 		"unknown_contexts": float64(unknownContexts),
 	})
@@ -83,10 +83,10 @@ func mayBeAppliedTwice(w *index.Write, allowed bool) bool { return allowed && !w
 // checkSiblingOrigins reports siblings that are duplicated, or that come from a nonexistent, failed
 // or future write.
 func checkSiblingOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
-	seen := k.Seen(a)
+	seen := k.ObservedWrites(a)
 	for n, s := range seen {
 		switch {
-		case s == index.Doubtful:
+		case s == index.Ambiguous:
 		case s == index.None:
 			c.Add(Phantom, 0, func() harness.Anomaly {
 				return explainInvalidSibling(
@@ -139,7 +139,7 @@ func explainInvalidSibling(k *index.Key, a *index.Answer, n int, s int32, why st
 	if s != index.None {
 		out.Ops = append(out.Ops, k.Lines[k.Writes[s].Inv].Index)
 	}
-	out.Story = []string{fmt.Sprintf(why, append([]any{value}, args...)...), k.TellAnswer(a) + "."}
+	out.Story = []string{fmt.Sprintf(why, append([]any{value}, args...)...), k.DescribeAnswer(a) + "."}
 	return out
 }
 
@@ -166,7 +166,7 @@ func explainFailedVisible(k *index.Key, a *index.Answer, n int, s int32) harness
 
 // checkSupersededSiblings reports a sibling that another sibling of the same response supersedes.
 func checkSupersededSiblings(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
-	seen := k.Seen(a)
+	seen := k.ObservedWrites(a)
 	if len(seen) < 2 {
 		return
 	}
@@ -192,7 +192,7 @@ func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anom
 	for at := t; at != s; {
 		w := &k.Writes[at]
 		from := &k.Answers[w.From]
-		seen := k.Seen(from)
+		seen := k.ObservedWrites(from)
 		n := slices.IndexFunc(seen, func(u int32) bool {
 			return u == s || u >= 0 && u < at && k.Writes[u].Supersedes(&k.Writes[s])
 		})
@@ -208,13 +208,13 @@ func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anom
 		at = seen[n]
 	}
 	return harness.Anomaly{Key: k.Name, Element: story.Element(old), Ops: ops, Story: append(steps,
-		k.TellAnswer(a)+".")}
+		k.DescribeAnswer(a)+".")}
 }
 
 // checkPutInOwnResponse reports an acknowledged put that its own response neither contains nor
 // supersedes.
 func checkPutInOwnResponse(k *index.Key, c *finding.Collector, a *index.Answer) {
-	if a.Write == index.None || a.Incomplete || a.Shown == 0 && a.Token == 0 {
+	if a.Write == index.None || a.Incomplete || a.SiblingCount == 0 && a.Token == 0 {
 		return
 	}
 
@@ -241,7 +241,8 @@ func checkPutInOwnResponse(k *index.Key, c *finding.Collector, a *index.Answer) 
 // showsReturnedVersion reports whether an answer has a version that an old disk may have brought
 // back.
 func showsReturnedVersion(k *index.Key, a *index.Answer) bool {
-	return slices.ContainsFunc(k.Seen(a), func(s int32) bool { return s >= 0 && a.MayHaveReturned(&k.Writes[s]) })
+	return slices.ContainsFunc(k.ObservedWrites(a),
+		func(s int32) bool { return s >= 0 && a.MayHaveReturned(&k.Writes[s]) })
 }
 
 // checkEqualContextSiblings reports responses that have equal contexts but different siblings. A
@@ -273,7 +274,7 @@ func checkEqualContextSiblings(k *index.Key, c *finding.Collector, first map[int
 					"Two answers about key %s carry the same context, but show different siblings.",
 					k.Name,
 				),
-				k.TellAnswer(b) + ".", k.TellAnswer(a) + ".",
+				k.DescribeAnswer(b) + ".", k.DescribeAnswer(a) + ".",
 			},
 		}
 	})

@@ -64,7 +64,7 @@ func checkSessionGuarantees(ctx context.Context, x *index.Index) harness.Finding
 	}
 
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
-	return c.Among(reads).Finding(
+	return c.WithCases(reads).Finding(
 		story.Count(reads, "get", "gets")+" of "+story.Count(keys, "key", "keys"),
 		nil,
 		figures,
@@ -125,7 +125,7 @@ func checkReadAgainstSession(k *index.Key, i int32, s session, begun []session, 
 		found(sessionViolation{ReadWentBack, i, s.seen, index.None, s.lastGet})
 	}
 
-	for _, w := range k.Seen(a) {
+	for _, w := range k.ObservedWrites(a) {
 		if w < 0 || k.Writes[w].Inv > a.Done {
 			continue
 		}
@@ -169,7 +169,7 @@ func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) h
 				story.Op(put),
 				story.Op(get),
 			),
-			k.TellAnswer(seen)+".",
+			k.DescribeAnswer(seen)+".",
 		)
 	default:
 		dependent := k.Lines[k.Writes[v.dependentWrite].Inv]
@@ -183,7 +183,7 @@ func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) h
 			story.Subject(get), story.Op(dependent), story.Op(put), dependent.Process, what))
 	}
 
-	out.Story = append(out.Story, k.TellAnswer(a)+".")
+	out.Story = append(out.Story, k.DescribeAnswer(a)+".")
 	out.Story = append(out.Story, x.FaultsDuring(put.Time, k.Lines[a.Done].Time)...)
 	return out
 }

@@ -16,8 +16,8 @@ import (
 //
 // Writes that the store may have stored twice do not count, nor do those from old disks.
 func siblingCountAndBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
-	seen := slices.DeleteFunc(slices.Clone(k.Seen(a)), func(s int32) bool {
-		return s == index.Doubtful ||
+	seen := slices.DeleteFunc(slices.Clone(k.ObservedWrites(a)), func(s int32) bool {
+		return s == index.Ambiguous ||
 			s >= 0 && (mayBeAppliedTwice(&k.Writes[s], doubles) || a.MayHaveReturned(&k.Writes[s]))
 	})
 	if len(seen) < 2 || !slices.ContainsFunc(seen, func(s int32) bool {
@@ -78,11 +78,11 @@ func explainTooManySiblings(k *index.Key, a *index.Answer, shown, bound int) har
 			shown,
 			bound,
 		),
-		k.TellAnswer(a) + ".",
+		k.DescribeAnswer(a) + ".",
 	}
 
 	explained := make(map[int32]bool)
-	seen := k.Seen(a)
+	seen := k.ObservedWrites(a)
 	for _, s := range seen {
 		if why := excessSiblingReason(k, seen, s); s >= 0 && why != "" && !explained[s] {
 			explained[s] = true

@@ -47,7 +47,7 @@ func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 			}
 			most = max(most, n)
 			mostOfKey = max(mostOfKey, n)
-			if shown, bound := siblingCountAndBound(k, a, x.Terms.Doubles); shown > bound {
+			if shown, bound := siblingCountAndBound(k, a, x.Terms.MayApplyTwice); shown > bound {
 				c.Add(TooManySiblings, shown, func() harness.Anomaly {
 					return explainTooManySiblings(k, a, shown, bound)
 				})
@@ -68,7 +68,7 @@ func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 
 	mean := float64(shown) / float64(reads)
 	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
-	f := c.Among(reads).Finding(checked, nil, map[string]float64{
+	f := c.WithCases(reads).Finding(checked, nil, map[string]float64{
 		"reads": float64(reads), "siblings_mean": mean, "siblings_max": float64(most),
 		"branched_reads": float64(branched),
 	})

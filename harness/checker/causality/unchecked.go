@@ -6,7 +6,7 @@ import (
 	"cartwheel/harness/finding/doubt"
 )
 
-func forbidsAnomaly(t finding.Terms, kind string) bool { return t.Promised == nil || t.Promised(kind) }
+func forbidsAnomaly(t finding.Terms, kind string) bool { return t.Forbids == nil || t.Forbids(kind) }
 
 // uncheckedFinding returns the finding of a checker that could not look for its kind of anomaly. A
 // third-party store need not give the answers for a mere measurement, so that leaves no doubt.

@@ -167,7 +167,7 @@ func (l LostWriteTimes) describeTiming(w timeline.Window) string {
 	case l.Acked < w.From:
 		return fmt.Sprintf("Within %s of the acknowledgement, %s (%s).",
 			formatSeconds(w.From-l.Acked), DescribeFault(w), w.Fault.ID)
-	case l.Sent > w.HeldTill:
+	case l.Sent > w.LastConfirmedActive:
 		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID, DescribeFault(w))
 	case !l.mayHoldUpCoordinator(w.Fault):
 		return fmt.Sprintf("It was written during %s, in which %s. The links of %s, which got it, stayed open.",

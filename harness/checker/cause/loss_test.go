@@ -16,7 +16,7 @@ const s = time.Second
 func faultWindow(id, kind string, from time.Duration) timeline.Window {
 	return timeline.Window{
 		Fault: harness.Fault{ID: id, Kind: kind, Nodes: []harness.NodeID{"n1", "n2"}},
-		From:  from, HeldTill: from + 2*s, To: from + 2*s, Evidence: harness.Evidence{Injected: from},
+		From:  from, LastConfirmedActive: from + 2*s, To: from + 2*s, Evidence: harness.Evidence{Injected: from},
 	}
 }
 

@@ -118,7 +118,10 @@ func (p *parser) parseLine(fields []string) error {
 		p.add(op)
 		return nil
 	case "settle":
-		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.SettleOp, Phase: harness.Settle}
+		op := harness.Op{
+			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.SettleOp,
+			Phase: harness.Settle,
+		}
 		p.add(op)
 		op.Kind, op.Error = harness.OK, strings.Join(words[1:], " ")
 		if op.Error != "" {

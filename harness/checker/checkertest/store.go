@@ -18,14 +18,14 @@ type Bug string
 
 // The bugs. Correct stands for none.
 const (
-	Correct       Bug = "correct"
-	NoPruning     Bug = "merge keeps superseded siblings"
-	NoContext     Bug = "the coordinator ignores contexts"
-	LastWins      Bug = "the last write wins"
-	Forgets       Bug = "some acknowledged writes are dropped"
-	BlindReplace  Bug = "replication overwrites instead of merging"
-	NoAntiEntropy Bug = "replicas are never compared"
-	Reaps         Bug = "tombstones are forgotten while others lack them"
+	Correct                 Bug = "correct"
+	NoPruning               Bug = "merge keeps superseded siblings"
+	NoContext               Bug = "the coordinator ignores contexts"
+	LastWins                Bug = "the last write wins"
+	DropsWrites             Bug = "some acknowledged writes are dropped"
+	BlindReplace            Bug = "replication overwrites instead of merging"
+	NoAntiEntropy           Bug = "replicas are never compared"
+	CollectsTombstonesEarly Bug = "tombstones are forgotten while others lack them"
 )
 
 // A replicaState is one replica of a key, as explicit sets: all writes that it has received
@@ -278,7 +278,7 @@ func (s *cartSimulation) execute(op harness.Op) replicaState {
 	before := at.clone()
 	at.write(id, sibling, strings.Fields(string(op.Context)), s.bug)
 	answer := at.clone()
-	if s.bug == Forgets && s.r.IntN(8) == 0 {
+	if s.bug == DropsWrites && s.r.IntN(8) == 0 {
 		*at = before
 		return answer
 	}
@@ -287,7 +287,7 @@ func (s *cartSimulation) execute(op harness.Op) replicaState {
 		copies[i].merge(answer, s.bug)
 	}
 
-	if s.bug == Reaps {
+	if s.bug == CollectsTombstonesEarly {
 		for i := range copies {
 			if !slices.ContainsFunc(copies[i].sortedSiblings(), isLive) {
 				copies[i] = newReplicaState()

@@ -30,7 +30,7 @@ func healStart(w timeline.Window) time.Duration { return min(w.Healing, forever)
 // healEnd returns when the heal of a fault ended, or forever. If the heal has failed, a faulty disk
 // or a changed membership may last to the end of the run.
 func healEnd(w timeline.Window) time.Duration {
-	if w.HealFailed && w.Fault.Does(harness.ChangesMembers|harness.DisturbsDisk) {
+	if w.HealFailed && w.Fault.Does(harness.ChangesMembers|harness.ImpairsDisk) {
 		return forever
 	}
 	return min(w.Healed, forever)

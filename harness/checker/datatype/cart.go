@@ -48,7 +48,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 		}
 		cart := newCart(k, x)
 		into := c
-		if x.Unrest != "" && !k.Stuck() {
+		if x.PendingWork != "" && !k.Stuck() {
 			into = x.Collect() // replicas are still changing, so only count the anomalies
 		}
 		cart.check(into, &t)
@@ -67,10 +67,10 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if moving > 0 {
 		doubts = append(doubts, story.Count(moving, "element", "elements")+
-			" missing when the run ended, but perhaps only late: "+x.Unrest)
+			" missing when the run ended, but perhaps only late: "+x.PendingWork)
 	}
 
-	f := c.Among(t.attempted).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
+	f := c.WithCases(t.attempted).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
 		story.Count(t.attempted, "add", "adds"), t.acked, t.survivors), doubts, t.figures())
 	return f
 }
@@ -209,7 +209,7 @@ func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e
 		t.removed++
 	case !c.allFinalReadsOK:
 		t.unread++
-	case c.GoneWithDisks(&c.Writes[add]):
+	case c.IsLostWithDisks(&c.Writes[add]):
 		t.gone++
 	default:
 		t.lost++
@@ -222,7 +222,7 @@ func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e
 func (c *cartHistory) wasRemoved(e string) bool {
 	return slices.ContainsFunc(c.removes[e], func(r int) bool {
 		w := &c.Writes[r]
-		saw := w.Incomplete || w.From != index.None && slices.ContainsFunc(c.Seen(&c.Answers[w.From]),
+		saw := w.Incomplete || w.From != index.None && slices.ContainsFunc(c.ObservedWrites(&c.Answers[w.From]),
 			func(s int32) bool { return slices.Contains(itemsOf(c.Changes[s].Value), e) })
 		return saw && slices.ContainsFunc(c.finalReplicaReads, func(f index.CopyRead) bool {
 			a := &c.Answers[f.Answer]
@@ -253,7 +253,7 @@ func (c *cartHistory) explainLost(e string, add int) harness.Anomaly {
 	}
 
 	if len(absent) > 0 {
-		a := replica.TellLoss(
+		a := replica.ExplainLoss(
 			c.Key,
 			c.x,
 			replica.Loss{Write: add, Absent: absent, Returned: index.None},

@@ -74,7 +74,7 @@ func checkContents(ctx context.Context, h *batch.History, o contentsOptions) har
 		doubts = append(doubts, "it needs reads")
 	}
 
-	return c.Among(adds).Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
+	return c.WithCases(adds).Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
 		story.Count(adds, "add", "adds"), removed, story.Count(reads, "read", "reads"),
 		story.Count(keys, "key", "keys")), doubts, map[string]float64{
 		"attempted": float64(adds), "removed": float64(removed), "reads": float64(reads),

@@ -65,6 +65,6 @@ func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
 	if ran == 0 {
 		return finding.Unknown("no episode")
 	}
-	return c.Among(ran).Finding(fmt.Sprintf("%s, of which faults cut %d short",
+	return c.WithCases(ran).Finding(fmt.Sprintf("%s, of which faults cut %d short",
 		story.Count(ran, "episode", "episodes"), ran-whole), nil, nil)
 }

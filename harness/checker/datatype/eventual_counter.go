@@ -57,7 +57,7 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 			story.Count(unsettled, "last read of a process", "last reads of processes")))
 	}
 
-	return found.Among(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+	return found.WithCases(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
 		story.Count(reads, "final read", "final reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }

@@ -52,7 +52,7 @@ func checkLists(ctx context.Context, h *batch.History) harness.Finding {
 		)
 	}
 
-	return found.Among(appends).Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
+	return found.WithCases(appends).Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
 		story.Count(reads, "read", "reads"), story.Count(keys, "key", "keys")),
 		doubts, map[string]float64{"appends": float64(appends), "reads": float64(reads)})
 }

@@ -172,7 +172,7 @@ func (o setOptions) check(ctx context.Context, h *batch.History) harness.Finding
 	if stale := int(figures["stale"]); stale > 0 && !o.fresh {
 		checked += "; stale reads missed " + story.Count(stale, "element", "elements")
 	}
-	return found.Among(int(figures["attempted"])).Finding(checked, doubts, figures)
+	return found.WithCases(int(figures["attempted"])).Finding(checked, doubts, figures)
 }
 
 // checkPhantomAndFuture reports elements that a read returned before they were added, or that were

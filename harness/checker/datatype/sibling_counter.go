@@ -69,10 +69,10 @@ func checkSiblingCounters(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if t.moving > 0 {
 		doubts = append(doubts, story.Count(t.moving, "counter", "counters")+
-			" too low when the run ended, but perhaps only late: "+x.Unrest)
+			" too low when the run ended, but perhaps only late: "+x.PendingWork)
 	}
 
-	return c.Among(t.attempted).Finding(fmt.Sprintf(
+	return c.WithCases(t.attempted).Finding(fmt.Sprintf(
 		"%s, %d acknowledged, and %s of %s",
 		story.Count(t.attempted, "increment", "increments"),
 		t.acknowledged,
@@ -116,7 +116,7 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 			ackedAt:   timeline.Forever,
 			failed:    !w.Effective(),
 		}
-		if w.Acked() && !k.GoneWithDisks(w) {
+		if w.Acked() && !k.IsLostWithDisks(w) {
 			inc.ackedAt = k.Times[w.Done]
 		}
 		n.increments, n.writes = append(n.increments, inc), append(n.writes, i)
@@ -129,7 +129,7 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 // mergeSiblings merges the siblings of an answer. ok is false if one of them is a tombstone, cannot
 // be attributed to a write, or is not a counter.
 func (n *siblingCounter) mergeSiblings(a *index.Answer) (s pnCounter, ok bool) {
-	for _, w := range n.Seen(a) {
+	for _, w := range n.ObservedWrites(a) {
 		if w < 0 || n.Key.Writes[w].Tombstone {
 			return s, false
 		}
@@ -205,7 +205,7 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *sib
 		case v >= b.low && v <= b.high:
 		case v < b.least || v > b.most:
 			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
-		case x.Unrest != "" && !n.Stuck():
+		case x.PendingWork != "" && !n.Stuck():
 			late = true
 		default:
 			short = append(short, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
@@ -253,8 +253,8 @@ func (n *siblingCounter) explainFinal(
 		v, ok := parsePNCounter(n.Changes[i].Value)
 		return ok && !v.isIncludedIn(s)
 	})
-	if x.Unrest != "" {
-		out.Story = append(out.Story, "The cluster reported that it was not quiescent: "+x.Unrest+".")
+	if x.PendingWork != "" {
+		out.Story = append(out.Story, "The cluster reported that it was not quiescent: "+x.PendingWork+".")
 	}
 	return out
 }

@@ -59,7 +59,7 @@ func checkStoreCounters(ctx context.Context, h *batch.History) harness.Finding {
 		doubts = append(doubts, "it needs reads")
 	}
 
-	return found.Among(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+	return found.WithCases(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
 		story.Count(reads, "read", "reads"), story.Count(keys, "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }

@@ -63,7 +63,7 @@ func countCollectedDeletes(k *index.Key) (n int) {
 func countPutsAfterCollection(k *index.Key) (n int) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
-		if !w.Acked() || w.Tombstone || w.From != index.None && k.Answers[w.From].Shown > 0 {
+		if !w.Acked() || w.Tombstone || w.From != index.None && k.Answers[w.From].SiblingCount > 0 {
 			continue
 		}
 		if slices.ContainsFunc(k.Deletes, func(d int32) bool {

@@ -29,14 +29,14 @@ func Hinted() harness.Event {
 					func(r harness.Reply) bool { return r.For != "" && r.For != r.Node && r.State == "ok" })
 			})
 		},
-		Needs: func(p harness.Plan) bool { return KeepsApart(p) && !p.Write.Strict },
+		Needs: func(p harness.Plan) bool { return SeparatesNodes(p) && !p.Write.Strict },
 	}
 }
 
-// KeepsApart reports whether a plan is certain to keep some nodes from communicating for longer
+// SeparatesNodes reports whether a plan is certain to keep some nodes from communicating for longer
 // than a request's timeout. Partitions do, and so do kills and pauses that leave a node running.
 // Degraded links and disk faults may not, and clock skew never does.
-func KeepsApart(p harness.Plan) bool {
+func SeparatesNodes(p harness.Plan) bool {
 	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
 		return PartitionsNodes(f) ||
 			f.Does(harness.FreezesNodes|harness.KillsNodes) && (f.Role != nil || len(f.Nodes) < len(p.Nodes))
@@ -49,9 +49,9 @@ func PartitionsNodes(f harness.Fault) bool {
 	return f.Does(harness.BlocksLinks) && !f.OfClients()
 }
 
-// CutOff is the event that a request failed while its client was partitioned from the node. It
-// shows that the partition affected real requests.
-func CutOff() harness.Event {
+// ClientPartitioned is the event that a request failed while its client was partitioned from the
+// node. It shows that the partition affected real requests.
+func ClientPartitioned() harness.Event {
 	return harness.Event{
 		Name:   "a partition made a client's request fail",
 		PerKey: true,
@@ -110,10 +110,10 @@ func MinorityAck() harness.Event {
 				side := timeline.Minority(w.Fault, all)
 				first := sort.Search(len(requests), func(i int) bool { return requests[i].Inv.Time >= w.From })
 				for _, c := range requests[first:] {
-					if c.Inv.Time > w.HeldTill {
+					if c.Inv.Time > w.LastConfirmedActive {
 						break
 					}
-					if c.Inv.IsWrite() && c.Done.Kind == harness.OK && c.Done.Time <= w.HeldTill &&
+					if c.Inv.IsWrite() && c.Done.Kind == harness.OK && c.Done.Time <= w.LastConfirmedActive &&
 						slices.Contains(side, c.Inv.Node) && isStoredOnlyOn(*c.Done, side) {
 						counted[c] = true
 					}
@@ -175,7 +175,7 @@ func Repaired() harness.Event {
 		Needs: func(p harness.Plan) bool {
 			// If every read asks all owners, one copy is enough, and blocking repair has nothing to do.
 			readsAll := p.Read.Repair == "blocking" && p.Read.R == p.Store.ReplicasOrDefault()
-			return KeepsApart(p) && p.Read.Repair != "none" && !readsAll
+			return SeparatesNodes(p) && p.Read.Repair != "none" && !readsAll
 		},
 	}
 }
@@ -191,8 +191,8 @@ func StaleRead() harness.Event {
 	}
 }
 
-// Branched is the event that a get returned two or more live siblings.
-func Branched() harness.Event {
+// SiblingsRead is the event that a get returned two or more live siblings.
+func SiblingsRead() harness.Event {
 	return harness.Event{
 		Name:   "a read showed siblings",
 		PerKey: true,

@@ -120,7 +120,7 @@ func TestKeepsApartNeedsRunningNode(t *testing.T) {
 		{harness.Fault{Kind: "partition"}, true},
 		{harness.Fault{Kind: "clock", Nodes: nodes[:1]}, false},
 	} {
-		if got := KeepsApart(harness.Plan{
+		if got := SeparatesNodes(harness.Plan{
 			Nodes:    nodes,
 			Schedule: []harness.Fault{c.fault},
 		}); got != c.want {

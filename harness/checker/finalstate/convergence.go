@@ -101,7 +101,7 @@ func (c *ConvergenceCheck[R, W]) addStale(k Key[R, W]) {
 func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.Finding {
 	keys := story.Count(c.keys, "key", "keys")
 	figures := map[string]float64{"keys": float64(c.keys), "copies": float64(c.reads)}
-	c.found.Among(c.answeredBySeveral)
+	c.found.WithCases(c.answeredBySeveral)
 	if !c.throughNodes {
 		return c.found.Finding(story.Count(c.reads, "final copy", "final copies")+" of "+keys, c.doubts(), figures)
 	}

@@ -84,7 +84,7 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 		return nil, first.err
 	}
 
-	b.x.Faults, b.x.lostDisks, b.x.Unrest = timeline.Windows(b.nemesis), lostDisks(b.nemesis), b.unrest
+	b.x.Faults, b.x.lostDisks, b.x.PendingWork = timeline.Windows(b.nemesis), lostDisks(b.nemesis), b.unrest
 
 	unrecorded := b.x.lostDisks
 	var changes []diskChange

@@ -52,7 +52,7 @@ func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // CheckBatches checks a history that may not fit into memory.
 func (c *Checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	forbidden := func(kind string) bool { return c.terms.Promised == nil || c.terms.Promised(kind) }
+	forbidden := func(kind string) bool { return c.terms.Forbids == nil || c.terms.Forbids(kind) }
 	if h.InMemory() || !c.takesBatches || slices.ContainsFunc(c.acrossKeys, forbidden) {
 		return batch.Check(ctx, batch.NewWholeChecker(c.name, c.check), h)
 	}

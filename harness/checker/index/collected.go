@@ -19,7 +19,7 @@ type tombstoneGCKeyCache struct {
 func (x *Index) withTerms(t finding.Terms) Index {
 	view := *x
 	view.Terms = t
-	if t.Collects {
+	if t.CollectsTombstones {
 		b := x.collected
 		b.once.Do(func() {
 			b.keys = make([]*Key, len(x.Keys))
@@ -49,7 +49,7 @@ func (k *Key) withTombstonesCollected() *Key {
 			if d.Inv > a.Done {
 				break // deletes are sorted by invocation
 			}
-			resurrected := slices.ContainsFunc(k.Seen(a), func(s int32) bool {
+			resurrected := slices.ContainsFunc(k.ObservedWrites(a), func(s int32) bool {
 				return s >= 0 && d.Supersedes(&k.Writes[s])
 			})
 			if d.Effective() && !resurrected && !d.In(a.Covered) {

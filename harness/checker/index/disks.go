@@ -69,7 +69,7 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 
 	for _, w := range windows {
 		for i, d := range out {
-			if !w.Fault.Does(harness.DisturbsDisk|harness.SkewsClocks) && d.until <= w.To {
+			if !w.Fault.Does(harness.ImpairsDisk|harness.SkewsClocks) && d.until <= w.To {
 				out[i].repairBlockedFrom = min(d.repairBlockedFrom, w.Begun)
 			}
 		}
@@ -161,12 +161,12 @@ func isOnDisk(m *harness.Meta, r harness.Reply) bool {
 	return r.State == "ok" && (!m.Buffered || r.Node == m.Coordinator)
 }
 
-// HasGoneWrites reports whether any write of the key is [Key.GoneWithDisks], acknowledged or not.
+// HasGoneWrites reports whether any write of the key is [Key.IsLostWithDisks], acknowledged or not.
 func (k *Key) HasGoneWrites() bool {
-	return slices.ContainsFunc(k.Writes, func(w Write) bool { return k.GoneWithDisks(&w) })
+	return slices.ContainsFunc(k.Writes, func(w Write) bool { return k.IsLostWithDisks(&w) })
 }
 
-// GoneWithDisks reports whether faults or the operator have destroyed a write. A simulation knows
+// IsLostWithDisks reports whether faults or the operator have destroyed a write. A simulation knows
 // that from its record of the disks.
 //
 // Without a record, every copy that counted towards the write's quorum must have been on a disk
@@ -174,7 +174,7 @@ func (k *Key) HasGoneWrites() bool {
 // either node's disk. File damage excuses the loss of at most one copy, because the other replicas
 // restore it. It excuses more only if another fault prevented that repair until the next copy was
 // damaged.
-func (k *Key) GoneWithDisks(w *Write) bool {
+func (k *Key) IsLostWithDisks(w *Write) bool {
 	if w.gone || len(k.lostDisks) == 0 || w.placement == 0 {
 		return w.gone
 	}
@@ -212,7 +212,7 @@ func (k *Key) isMissingFromFinalReads(w *Write) bool {
 // killed or had a disk fault.
 func (x *Index) NodesFailed() bool {
 	return len(x.lostDisks) > 0 || slices.ContainsFunc(x.Faults, func(w timeline.Window) bool {
-		return w.Fault.Does(harness.KillsNodes | harness.DisturbsDisk)
+		return w.Fault.Does(harness.KillsNodes | harness.ImpairsDisk)
 	})
 }
 

@@ -21,23 +21,23 @@ var errTooWide = errors.New("too many concurrent writes to compare")
 // None is the position of a write, answer or line that does not exist.
 const None = -1
 
-// Doubtful marks a sibling that could belong to more than one write.
-const Doubtful = -2
+// Ambiguous marks a sibling that could belong to more than one write.
+const Ambiguous = -2
 
 // An Index holds the causal structure of a history: what each write supersedes, and which writes
 // each response contains. It is read-only once built. Apart from Lines it keeps only numbers and
 // the values of carts, a few hundred bytes per operation.
 type Index struct {
-	Lines     []harness.Op    // for explanations
-	Times     []time.Duration // time of each line
-	Keys      []*Key          // sorted by key; see also [Index.AllKeys]
-	Faults    []timeline.Window
-	lostDisks []lostDisk
-	Audits    []harness.Op   // completions of the nodes' audits
-	Disks     []byte         // the Result of the line with a simulation's record of its disks, or nil
-	Unrest    string         // why the cluster did not become quiescent; empty if it did
-	Latencies *pbs.Latencies // response times of the replicas
-	Terms     finding.Terms  // the guarantees that the current checker enforces
+	Lines       []harness.Op    // for explanations
+	Times       []time.Duration // time of each line
+	Keys        []*Key          // sorted by key; see also [Index.AllKeys]
+	Faults      []timeline.Window
+	lostDisks   []lostDisk
+	Audits      []harness.Op   // completions of the nodes' audits
+	Disks       []byte         // the Result of the line with a simulation's record of its disks, or nil
+	PendingWork string         // why the cluster did not become quiescent; empty if it did
+	Latencies   *pbs.Latencies // response times of the replicas
+	Terms       finding.Terms  // the guarantees that the current checker enforces
 	// SearchMemory limits a search of the current checker on one key, in bytes; 0: its default.
 	SearchMemory int64
 	// Built on first use, for checkers that allow for garbage-collected tombstones.
@@ -88,7 +88,7 @@ type Key struct {
 	// garbage-collected.
 	TombstonesCollected bool
 
-	Sights            []int32          // the writes that each answer contains, concatenated; see Seen
+	AllObservedWrites []int32          // the writes that each answer contains, concatenated; see Seen
 	tombstoneNames    []string         // names of the tombstones that responses contained
 	Deletes           []int32          // positions of the deletes in Writes
 	deleteByTombstone map[string]int   // maps a tombstone's name to its delete
@@ -125,17 +125,17 @@ type Write struct {
 
 // An Answer is a successful response to a read or a write.
 type Answer struct {
-	Inv, Done  int32
-	Process    int32
-	Write      int32  // the write that it acknowledges; None for a read
-	first      int32  // offset of its siblings in Key.Sights
-	Shown      int32  // number of siblings
-	Token      int32  // number of its context within the key; 0 if it has none
-	Set        uint64 // order-independent hash of its siblings
-	Live       int32  // number of siblings that are not tombstones
-	Replica    bool   // it is a direct read of one replica, not a client read
-	Incomplete bool   // part of its causal past is unknown
-	Covered    Vector // its siblings and all that they supersede
+	Inv, Done    int32
+	Process      int32
+	Write        int32  // the write that it acknowledges; None for a read
+	first        int32  // offset of its siblings in Key.Sights
+	SiblingCount int32  // number of siblings
+	Token        int32  // number of its context within the key; 0 if it has none
+	Set          uint64 // order-independent hash of its siblings
+	Live         int32  // number of siblings that are not tombstones
+	Replica      bool   // it is a direct read of one replica, not a client read
+	Incomplete   bool   // part of its causal past is unknown
+	Covered      Vector // its siblings and all that they supersede
 
 	unknownBefore int32 // it may also cover any write that began before this line
 }
@@ -173,9 +173,11 @@ func (w *Write) Acked() bool { return w.outcome == acknowledged }
 // Effective reports whether the write may have taken effect, that is, did not definitely fail.
 func (w *Write) Effective() bool { return w.outcome != failed }
 
-// Seen returns the write behind each sibling of an answer. An entry is None if no write produced
-// the sibling, and Doubtful if several could have.
-func (k *Key) Seen(a *Answer) []int32 { return k.Sights[a.first : a.first+a.Shown] }
+// ObservedWrites returns the write behind each sibling of an answer. An entry is None if no write
+// produced the sibling, and Doubtful if several could have.
+func (k *Key) ObservedWrites(a *Answer) []int32 {
+	return k.AllObservedWrites[a.first : a.first+a.SiblingCount]
+}
 
 // FinalReads returns the last round of the final reads.
 func (k *Key) FinalReads() []CopyRead {

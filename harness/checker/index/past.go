@@ -27,7 +27,7 @@ func (k *Key) computeCausalPasts(ctx context.Context) error {
 
 		a := &k.Answers[i]
 		if same, ok := first[a.Token]; a.Token != 0 && ok && k.Answers[same].Set == a.Set &&
-			k.Answers[same].Shown == a.Shown && !a.isBareAck() {
+			k.Answers[same].SiblingCount == a.SiblingCount && !a.isBareAck() {
 			a.Covered, a.Incomplete = k.Answers[same].Covered, a.Incomplete || k.Answers[same].Incomplete
 			a.unknownBefore = k.Answers[same].unknownBefore
 			continue
@@ -38,7 +38,7 @@ func (k *Key) computeCausalPasts(ctx context.Context) error {
 
 		before := a.Covered
 		k.computeCovered(a, int32(len(k.Writes)))
-		if a.Shown > 1 && before == nil {
+		if a.SiblingCount > 1 && before == nil {
 			k.cells += len(a.Covered)
 		}
 		if k.cells > vectorEntriesPerKeyMax {
@@ -53,9 +53,9 @@ func (k *Key) computeCausalPasts(ctx context.Context) error {
 // unset and returns true.
 func (k *Key) computeCovered(a *Answer, limit int32) (later bool) {
 	var down Vector
-	for _, s := range k.Seen(a) {
+	for _, s := range k.ObservedWrites(a) {
 		switch {
-		case s == Doubtful: // it has the past of one of the deletes
+		case s == Ambiguous: // it has the past of one of the deletes
 			a.Incomplete = true
 		case s < 0: // an unidentified sibling has an unknown past
 			a.Incomplete, a.unknownBefore = true, a.Done
@@ -82,7 +82,7 @@ func (k *Key) placeInChain(i int32) error {
 	var direct []int32
 	if w.From != None {
 		from := &k.Answers[w.From]
-		direct = k.Seen(from)
+		direct = k.ObservedWrites(from)
 		if from.Covered == nil && k.computeCovered(from, i) {
 			w.Incomplete = true // its context came from a response with a future write
 			w.unknownBefore = math.MaxInt32

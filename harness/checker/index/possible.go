@@ -17,7 +17,7 @@ func (k *Key) MayHold(a *Answer, doubles bool) func(*Write) bool {
 		if d.Inv > a.Done || !a.Incomplete && !k.NoTombstones && !k.TombstonesCollected {
 			break
 		}
-		resurrected := slices.ContainsFunc(k.Seen(a), func(s int32) bool {
+		resurrected := slices.ContainsFunc(k.ObservedWrites(a), func(s int32) bool {
 			return s >= 0 && d.Supersedes(&k.Writes[s]) && (!doubles || k.Writes[s].Acked())
 		})
 		if d.Effective() && !resurrected {

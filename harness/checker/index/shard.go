@@ -36,7 +36,7 @@ type prematureValue struct {
 
 // encodeTombstoneName encodes a tombstone's name as a negative entry of Key.Sights, until the
 // tombstone is attributed to a delete.
-func encodeTombstoneName(name int32) int32 { return Doubtful - 1 - name }
+func encodeTombstoneName(name int32) int32 { return Ambiguous - 1 - name }
 
 func newKey(key string) *Key {
 	return &Key{
@@ -264,19 +264,19 @@ func (k *Key) recordAnswer(a Answer, op *harness.Op) int32 {
 	}
 
 	k.build.prevWithSameContext = append(k.build.prevWithSameContext, before)
-	a.first = int32(len(k.Sights))
+	a.first = int32(len(k.AllObservedWrites))
 	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 {
 		// The response lists no siblings, so its context is only known to cover a put itself.
 		a.Incomplete, a.unknownBefore = true, a.Done
 		if op.F == harness.Put {
-			k.Sights = append(k.Sights, a.Write)
+			k.AllObservedWrites = append(k.AllObservedWrites, a.Write)
 		}
 	}
 
 	for i := range op.Siblings {
 		s := &op.Siblings[i]
 		sight, value := k.writeOfSibling(s)
-		k.Sights = append(k.Sights, sight)
+		k.AllObservedWrites = append(k.AllObservedWrites, sight)
 		a.Set += value[0] ^ value[1]*3
 		if s.Write != "" {
 			a.Set += maphash.String(fingerprintSeeds[0], s.Write) * (value[0] | 1)
@@ -286,7 +286,7 @@ func (k *Key) recordAnswer(a Answer, op *harness.Op) int32 {
 		}
 	}
 
-	a.Shown = int32(len(k.Sights)) - a.first
+	a.SiblingCount = int32(len(k.AllObservedWrites)) - a.first
 	k.Answers = append(k.Answers, a)
 	return n
 }
@@ -315,7 +315,7 @@ func (k *Key) writeOfSibling(s *harness.Sibling) (int32, fingerprint) {
 
 	w, ok := k.build.byValue[value]
 	if !ok {
-		k.build.early = append(k.build.early, prematureValue{int32(len(k.Sights)), value})
+		k.build.early = append(k.build.early, prematureValue{int32(len(k.AllObservedWrites)), value})
 		return None, value
 	}
 	k.build.recentValue, k.build.recentWrite = value, w

@@ -27,9 +27,9 @@ func Share(checkers ...harness.Checker) []harness.Checker {
 	return out
 }
 
-// Alone returns a copy of the checker that builds its own index. Use it to check part of a
+// WithOwnIndex returns a copy of the checker that builds its own index. Use it to check part of a
 // history, whose index no other checker needs.
-func (c *Checker) Alone() harness.Checker {
+func (c *Checker) WithOwnIndex() harness.Checker {
 	alone := *c
 	alone.buildIndex = Build
 	return &alone

@@ -24,8 +24,8 @@ func (x *Index) FaultsDuring(from, to time.Duration) []string {
 	return out
 }
 
-// TellAnswer describes a response and its siblings, for use in explanations.
-func (k *Key) TellAnswer(a *Answer) string {
+// DescribeAnswer describes a response and its siblings, for use in explanations.
+func (k *Key) DescribeAnswer(a *Answer) string {
 	inv, done := k.Lines[a.Inv], k.Lines[a.Done]
 	return fmt.Sprintf("%s of key %s ended at %s and showed %s",
 		story.Subject(inv), k.Name, story.Time(done.Time), story.Siblings(done.Siblings))

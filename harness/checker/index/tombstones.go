@@ -10,7 +10,7 @@ import (
 func (k *Key) attributeSiblings() {
 	for _, v := range k.build.early {
 		if w, ok := k.build.byValue[v.value]; ok {
-			k.Sights[v.sight] = w
+			k.AllObservedWrites[v.sight] = w
 		}
 	}
 
@@ -28,19 +28,19 @@ func (k *Key) attributeSiblings() {
 		}
 	}
 
-	for i, s := range k.Sights {
-		if s >= Doubtful {
+	for i, s := range k.AllObservedWrites {
+		if s >= Ambiguous {
 			continue
 		}
-		k.Sights[i] = None
+		k.AllObservedWrites[i] = None
 		if w, ok := k.deleteByTombstone[k.decodeTombstoneName(s)]; ok {
-			k.Sights[i] = int32(w)
+			k.AllObservedWrites[i] = int32(w)
 		}
 	}
 }
 
 // decodeTombstoneName decodes what encodeTombstoneName encoded.
-func (k *Key) decodeTombstoneName(sight int32) string { return k.tombstoneNames[Doubtful-1-sight] }
+func (k *Key) decodeTombstoneName(sight int32) string { return k.tombstoneNames[Ambiguous-1-sight] }
 
 // tombstoneAttribution is the working state for attributing a key's tombstones to deletes.
 type tombstoneAttribution struct {
@@ -65,8 +65,8 @@ func (k *Key) attributeTombstones() {
 
 	for i := range k.Answers {
 		a := &k.Answers[i]
-		for _, s := range k.Seen(a) {
-			if s >= Doubtful {
+		for _, s := range k.ObservedWrites(a) {
+			if s >= Ambiguous {
 				continue
 			}
 			name := k.decodeTombstoneName(s)
@@ -110,7 +110,7 @@ func (k *Key) attributeTombstones() {
 
 	for _, name := range k.tombstoneNames {
 		if _, ok := k.deleteByTombstone[name]; !ok && len(k.candidateDeletes(name, t, nil)) > 0 {
-			k.deleteByTombstone[name] = Doubtful
+			k.deleteByTombstone[name] = Ambiguous
 		}
 	}
 }

@@ -148,7 +148,7 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		doubts = append(doubts, "the only read has no total to be compared with: pass --total")
 	}
 
-	return found.Among(reads).Finding(story.Count(reads, "read", "reads")+" of all accounts, with "+
+	return found.WithCases(reads).Finding(story.Count(reads, "read", "reads")+" of all accounts, with "+
 		story.Count(moved.succeeded, "transfer", "transfers"), doubts,
 		map[string]float64{"reads": float64(reads), "transfers": float64(moved.succeeded)})
 }

@@ -51,7 +51,7 @@ type alreadyMinimalChecker struct{ harness.Checker }
 func (alreadyMinimalChecker) ExplainsMinimally() {}
 
 func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
-	found := finding.Collect(finding.Terms{Promised: wanted.forbids}, AnomalyKinds()...)
+	found := finding.Collect(finding.Terms{Forbids: wanted.forbids}, AnomalyKinds()...)
 	a.checkReads(found)
 	d := a.buildGraph(wanted)
 	for _, c := range d.findCycles(ctx, modelsToDecide(wanted)) {
@@ -76,7 +76,7 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	case !tested && len(doubts) == 0:
 		doubts = append(doubts, "no committed transaction read what another one wrote")
 	}
-	f := found.Among(committed).Finding(story.Count(committed, "committed transaction", "committed transactions"),
+	f := found.WithCases(committed).Finding(story.Count(committed, "committed transaction", "committed transactions"),
 		doubts, map[string]float64{
 			"transactions": float64(len(a.txns)), "committed": float64(committed),
 			"keys": float64(len(a.keys)),

@@ -51,7 +51,7 @@ func TestEachModelForbidsWhatElleForbids(t *testing.T) {
 
 func TestEveryModelIsAClaimWithTheSameTitle(t *testing.T) {
 	for _, name := range Models() {
-		if got, want := name.Says("x"), Title(name)+" for x"; got != want {
+		if got, want := name.Describe("x"), Title(name)+" for x"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -55,7 +55,7 @@ type conclusions struct {
 // add takes the attempts of one probe.
 func (c *conclusions) add(attempts []Attempt) {
 	last := attempts[len(attempts)-1]
-	if Judge(attempts) != Confirmed {
+	if DecideProbe(attempts) != Confirmed {
 		if last.Suspicion == NodeUnwritable && isServed(last) {
 			c.writing = append(c.writing, last.Done.Node)
 		}

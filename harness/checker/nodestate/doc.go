@@ -5,7 +5,7 @@
 // it is healed.
 //
 // After the load, a run probes the nodes and the keys that seem to fail for good, and records each
-// attempt. [Judge] decides a probe, and [FromProbes] derives a [Report] for each node from all of them.
-// [WriteOutcomes] decides which nodes must take writes, and [FinalReadSummary] lists the keys that no
-// node could read.
+// attempt. [DecideProbe] decides a probe, and [FromProbes] derives a [Report] for each node from
+// all of them. [WriteOutcomes] decides which nodes must take writes, and [FinalReadSummary] lists
+// the keys that no node could read.
 package nodestate

@@ -81,10 +81,10 @@ const (
 	persistentTimeoutsMin = 3
 )
 
-// Judge decides a probe by its attempts so far. A suspicion is confirmed if enough rounds in a row
-// have failed, the last one after the deadline. A probe with control requests needs all those rounds
-// after the deadline, and a served control request in each round.
-func Judge(attempts []Attempt) Status {
+// DecideProbe decides a probe by its attempts so far. A suspicion is confirmed if enough rounds in
+// a row have failed, the last one after the deadline. A probe with control requests needs all those
+// rounds after the deadline, and a served control request in each round.
+func DecideProbe(attempts []Attempt) Status {
 	status, failures := Undecided, 0
 	for round := range rounds(attempts) {
 		suspects, controls := withRole(round, Suspect), withRole(round, Control)

@@ -68,7 +68,7 @@ func TestJudge(t *testing.T) {
 		{KeyUnwritable, 0, "| eS eS eS eS eS eS eS e", Cleared},
 	} {
 		probe := Probe{Suspicion: c.suspicion, EarlierTimeouts: c.earlier}
-		if got := Judge(attemptsOf(probe, c.script)); got != c.want {
+		if got := DecideProbe(attemptsOf(probe, c.script)); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}

@@ -81,7 +81,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	result := coverage.restrict(count.Result(contestAdvice))
 	contested := story.Count(result.Checked, count.Singular, count.Plural)
 	figures := map[string]float64{"non_atomic_conditions": float64(found.Counts[NonAtomicCondition])}
-	f := buildFinding(found.Among(result.Checked), contested, nil, figures,
+	f := buildFinding(found.WithCases(result.Checked), contested, nil, figures,
 		summaryClause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})
 	f.Claims, f.Unchecked = []harness.ClaimResult{result}, result.Outcome == harness.ClaimNotChecked
 	return f

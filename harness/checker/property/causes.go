@@ -61,10 +61,10 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 	loss.AttributeToFaults(a, faults)
 }
 
-// PrependMissedWriteStory puts a simpler account at the start of the explanation of a
+// PrependMissedWriteExplanation puts a simpler account at the start of the explanation of a
 // non-linearizable register. It does so only if the anomaly's evidence is a read that lacks an
 // acknowledged put.
-func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
+func PrependMissedWriteExplanation(a *harness.Anomaly, h []harness.Op) {
 	if a.Kind != notLinearizable {
 		return
 	}
@@ -169,7 +169,7 @@ func clockOffsetBounds(o *operation, n harness.NodeID, faults []timeline.Window)
 		if skew == nil || !overlaps || !slices.Contains(v.Fault.Nodes, n) {
 			continue
 		}
-		steady = steady || skew.Strobe == 0 && v.From <= o.inv.Time && o.end <= v.HeldTill
+		steady = steady || skew.Strobe == 0 && v.From <= o.inv.Time && o.end <= v.LastConfirmedActive
 		on := harness.Skew{Offset: skew.Offset, Drift: skew.Drift}
 		all = append(all, clockOffsetBound{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID, false},
 			clockOffsetBound{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID, false})

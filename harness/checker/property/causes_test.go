@@ -99,7 +99,7 @@ func TestNonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 		"final n1 x": "no read through n1 shows it", "final n1 x sees=a": "showed nothing",
 	} {
 		a := harness.Anomaly{Kind: "not-linearizable", Key: "x", Ops: []int{0, 6}, Story: []string{""}}
-		property.PrependMissedWriteStory(&a, historyOf(t, start+end))
+		property.PrependMissedWriteExplanation(&a, historyOf(t, start+end))
 		if !strings.Contains(a.Story[0], want) || !slices.Equal(a.Faults, []string{"f1"}) {
 			t.Errorf("%s: got %+v, want the fault f1 and %q", end, a, want)
 		}

@@ -115,7 +115,7 @@ func (c weakClient) Do(ctx context.Context, op harness.Op) (harness.Reading, err
 
 func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak weakness) (harness.Result, []harness.Op) {
 	store, terms := storeFor("register", model)
-	terms.Can, terms.Pace = append(slices.Clone(terms.Can), harness.GetLocal), harness.TimeLimits{Notice: 2 * s}
+	terms.Can, terms.TimeLimits = append(slices.Clone(terms.Can), harness.GetLocal), harness.TimeLimits{Notice: 2 * s}
 	if terms.DurableReplicas = claim == "durable"; claim != "-" && claim != "durable" {
 		terms.Availability = claim
 	}
@@ -246,7 +246,7 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 					op.Fault.Kind, op.Fault.Name = c.kind, c.name
 				}
 			}
-			res.Plan.Terms.Pace.Notice = 0 // so that one outage is long enough to count
+			res.Plan.Terms.TimeLimits.Notice = 0 // so that one outage is long enough to count
 			w, _ := kv.New("register", res.Plan.Terms)
 			res = runner.Check(t.Context(), res.Plan, w, h, time.Hour)
 			i := slices.IndexFunc(res.Claims, func(c harness.ClaimResult) bool { return c.Name == "availability" })

@@ -40,7 +40,7 @@ type convergenceCase struct {
 func chooseFrom[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
 func drawConvergenceCase(seed uint64) convergenceCase {
-	r := runner.Stream(seed, "case")
+	r := runner.RandomStream(seed, "case")
 	upTo := func(d time.Duration) time.Duration { return 1 + time.Duration(r.Int64N(int64(d))) }
 
 	c := convergenceCase{seed: seed, replicaDesign: replicaDesign{
@@ -90,7 +90,7 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 	synctest.Test(t, func(t *testing.T) {
 		store := &replicatedStore{
 			replicaDesign: c.replicaDesign, data: data, started: time.Now(),
-			rand: runner.Stream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
+			rand: runner.RandomStream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
 		}
 		described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities, store.open)}
 		described.Repair = func(map[string]string) thirdparty.Hook {
@@ -245,7 +245,8 @@ func TestFirstSignalKeepsTheCheckForLostWrites(t *testing.T) {
 	c := unrepairedCase()
 	c.repair, c.dropShare, c.endLoadAt = readRepair, 0.25, 3*s
 	res, _ := c.run(t)
-	if !slices.Equal(kindsOf(res), []string{"lost-write"}) || res.Phases[0].End > 4*s || !res.Faults[0].Evidence.Proven() {
+	if !slices.Equal(kindsOf(res), []string{"lost-write"}) || res.Phases[0].End > 4*s ||
+		!res.Faults[0].Evidence.IsVerified() {
 		t.Errorf("got %v after a load of %v: %q, want lost writes after 3s and a healed fault",
 			kindsOf(res), res.Phases[0].End, res.Reasons)
 	}

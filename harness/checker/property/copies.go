@@ -189,7 +189,7 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
 		replication:         make(replicationCounts),
 	}
-	c.found.Mute = true
+	c.found.CountsOnly = true
 	c.initClaimCounts()
 	if c.nonEmptyReads == 0 { // the client may not support this data type
 		return c
@@ -228,7 +228,7 @@ func (s *copySamples) hadCrash() bool {
 
 // hasUserClaims reports whether a user has stated the claims, and so expects to hear which were not
 // checked. The claims of the reference store follow from its workload.
-func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
+func (c *replicasCheck) hasUserClaims() bool { return c.terms.Model != "" }
 
 func (c *replicasCheck) buildFinding() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",

@@ -186,7 +186,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 . eventual converges ttl:a quiet OWNERS n1=a n2=a n4= n3=`
 	for line := range strings.Lines(cases[1:]) {
 		row := strings.Fields(strings.ReplaceAll(line, "OWNERS", "owners:n1,n2,n3"))
-		terms := addClaims(harness.Terms{Promise: harness.ConsistencyModel(row[1])}, row[2])
+		terms := addClaims(harness.Terms{Model: harness.ConsistencyModel(row[1])}, row[2])
 		f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
 		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
 		if f.Verdict == harness.Valid && !f.Unchecked {
@@ -223,7 +223,7 @@ func TestReplicasFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			}
 		}
 
-		terms := harness.Terms{Promise: harness.EventuallyOne}
+		terms := harness.Terms{Model: harness.EventuallyOne}
 		terms.Replication = harness.Replication{N: 3, W: 2, Converges: seed%2 == 0}
 		verdicts[batchtest.ExpectSameWhenSpilled(t, property.ReplicasChecker(terms), h, batchtest.Spill(t, h, 1))]++
 	}
@@ -235,7 +235,7 @@ func TestReplicasFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 
 // If either write may win, only the first of the three reads makes this a violation.
 func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
-	terms := addClaims(harness.Terms{Promise: "lww"}, "n")
+	terms := addClaims(harness.Terms{Model: "lww"}, "n")
 	f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
 	const want = "came back: n1 held a at +0.300 s (op 2)"
 	if !strings.Contains(findingText(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
@@ -244,7 +244,7 @@ func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
 }
 
 func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
-	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
+	terms := harness.Terms{Model: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
 	terms.Replication = harness.Replication{N: 2, Zones: 3} // there are only two
 	for copies, want := range map[string]harness.ClaimOutcome{
 		"owners:n1,n2 n1=a n2=a n3= n4=": harness.ClaimHeld,
@@ -260,7 +260,7 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 }
 
 func TestLargeCountAloneConfirmsNoAdd(t *testing.T) {
-	terms := harness.Terms{Promise: harness.EventuallyOne}
+	terms := harness.Terms{Model: harness.EventuallyOne}
 	terms.Replication = harness.Replication{W: 2}
 	for copies, want := range map[string]harness.ClaimOutcome{
 		"add:2 n1=7 n2=7 n3=5":      harness.ClaimHeld,
@@ -291,7 +291,7 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 		{"durable replicas", 4, 0, "put:a n1=a n2= +power:n2 -power:n2 n2=", "put:a n2=a +power:n2 -power:n2 n2=a"},
 		{"known owners", 3, 0, "put:a quiet n1=a n2=a n3=a n4= owners:n1,n2,n3", ""},
 	} {
-		terms := addClaims(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
+		terms := addClaims(harness.Terms{Model: harness.EventuallyOne}, "owners,durable")
 		terms.Replication = harness.Replication{N: c.n, W: c.w}
 		for script, want := range map[string]harness.ClaimOutcome{
 			c.blind: harness.ClaimNotChecked, c.seeing: harness.ClaimHeld,
@@ -305,7 +305,7 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 }
 
 func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
-	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
+	terms := harness.Terms{Model: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
 	terms.Replication = harness.Replication{N: 4, W: 4, WPerZone: 2}
 	f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))
 	for _, name := range []string{"W = 4", "W = 2 in each zone"} {
@@ -317,7 +317,7 @@ func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 }
 
 func TestForgottenWriteNamesTheLaterRestartsToo(t *testing.T) {
-	terms := addClaims(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
+	terms := addClaims(harness.Terms{Model: harness.EventuallyOne}, "owners,durable")
 	terms.Replication = harness.Replication{N: 4}
 	h := copyHistory("put:a n1=a +power:n1 -power:n1 +kill:n2 -kill:n2 +kill/one:n1 -kill/one:n1 n1=")
 

@@ -188,7 +188,7 @@ func (s *copySamples) mayLoseCopies() bool {
 // explainNoCopies says why no read of a local copy has shown a value.
 func (s *copySamples) explainNoCopies() string {
 	switch {
-	case s.terms.Promise != "" && !s.terms.Has(harness.GetLocal):
+	case s.terms.Model != "" && !s.terms.Has(harness.GetLocal):
 		return "the client has no get-local: add it, or remove replication from the target file"
 	case s.keyCount == 0:
 		return "this workload reads no local copies"

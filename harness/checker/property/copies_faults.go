@@ -59,7 +59,7 @@ func (s *copySamples) noteFaults(h []harness.Op) {
 		case begins:
 			p.healed = op.Time
 		default:
-			p.to, p.verified = op.Time, op.Evidence != nil && op.Evidence.Proven()
+			p.to, p.verified = op.Time, op.Evidence != nil && op.Evidence.IsVerified()
 		}
 
 		if f.Spare != "" && !slices.Contains(s.nodes, f.Spare) {

@@ -149,7 +149,7 @@ func addClaims(terms harness.Terms, words string) harness.Terms {
 	if has("w") {
 		terms.Replication.W = 2
 	}
-	terms.DurableReplicas, terms.Collects = has("durable"), has("collects")
+	terms.DurableReplicas, terms.CollectsTombstones = has("durable"), has("collects")
 	return terms
 }
 

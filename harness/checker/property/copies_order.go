@@ -13,7 +13,7 @@ import (
 // keepsSiblings reports whether the store orders writes by their causal contexts rather than by
 // time. The terms of the reference store name no model, so their Contexts field decides.
 func (s *copySamples) keepsSiblings() bool {
-	return s.terms.Promise.Base() == harness.SiblingsKept || s.terms.Promise == "" && s.terms.Contexts
+	return s.terms.Model.Base() == harness.SiblingsKept || s.terms.Model == "" && s.terms.Contexts
 }
 
 // computeCausalOrder finds out what each write of a batch supersedes, in a store with siblings.
@@ -42,7 +42,7 @@ func (s *copySamples) computeCausalOrder(ctx context.Context, h []harness.Op) {
 // mayEarlierWriteWin reports whether, by the given time, an earlier write may have won against a
 // later write. Last-write-wins allows that, and so does clock skew in a store without siblings.
 func (s *copySamples) mayEarlierWriteWin(at time.Duration) bool {
-	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFaultBy(at)
+	return s.terms.Model.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFaultBy(at)
 }
 
 // mayOverwriteAdds reports whether one version of a set, list or counter may have replaced another.
@@ -79,10 +79,10 @@ func (s *copySamples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
 
 // mayTombstoneBeCollected reports whether the tombstone of a delete may be gone by a time.
 func (s *copySamples) mayTombstoneBeCollected(del *operation, at time.Duration) bool {
-	if lifetime := s.terms.Pace.Tombstones; lifetime > 0 {
+	if lifetime := s.terms.TimeLimits.Tombstones; lifetime > 0 {
 		return s.mayBeOlderThan(del, lifetime-time.Second, at) // stores count whole seconds
 	}
-	return s.terms.Collects
+	return s.terms.CollectsTombstones
 }
 
 // mayHaveExpired reports whether w, or a write that may have replaced it, may have expired by a
@@ -163,7 +163,7 @@ func (s *copySamples) winsLaterOnSameNode(k *sampledKey, read, w *operation) boo
 	reads := k.copies[n]
 	first := sort.Search(len(reads), func(i int) bool { return reads[i].inv.Index > read.inv.Index })
 	i := slices.IndexFunc(reads[first:], func(r *operation) bool { return !showSameValue(r, read) })
-	if i < 0 || s.keepsSiblings() || s.terms.Doubles {
+	if i < 0 || s.keepsSiblings() || s.terms.MayApplyTwice {
 		return false
 	}
 
@@ -207,7 +207,7 @@ func (s *copySamples) isLostAtEnd(k *sampledKey, w *operation) bool {
 // and all lack w. A count does not identify its adds, so for a counter it is enough that each read
 // lacks some add.
 func (s *copySamples) allReadsLack(k *sampledKey, reads []*operation, w *operation) bool {
-	final := FinalState{Type: k.typ, AnyWinner: AllowsAnyWinner(s.terms, k.typ), MayApplyTwice: s.terms.Doubles}
+	final := FinalState{Type: k.typ, AnyWinner: AllowsAnyWinner(s.terms, k.typ), MayApplyTwice: s.terms.MayApplyTwice}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {
 		return r.outcome != harness.OK || k.typ == Counter && final.writesMissingFrom(k.keyHistory, r) == nil ||
 			k.typ != Counter && !s.copyLacksWrite(k, r, w)

@@ -186,7 +186,8 @@ func (s *copySamples) earlierReadOfRevivedValue(
 		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil && source.end < held.inv.Time
 	})
 	collected := func(d *operation) bool { return s.mayTombstoneBeCollected(d, now.end) }
-	if i < 0 || s.terms.Doubles || s.mayHaveExpired(k, nil, now.end) || slices.ContainsFunc(k.deletes, collected) {
+	if i < 0 || s.terms.MayApplyTwice || s.mayHaveExpired(k, nil, now.end) ||
+		slices.ContainsFunc(k.deletes, collected) {
 		return nil
 	}
 	return seen[now.shown[i]]

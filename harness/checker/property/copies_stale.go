@@ -204,7 +204,7 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 			story.Count(exempt, "key", "keys"))
 	}
 
-	f := buildFinding(found.Among(read), checked, doubts,
+	f := buildFinding(found.WithCases(read), checked, doubts,
 		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},
 		summaryClause{finalstate.StaleReplicaKind, "of " + story.Count(keys, "key", "keys") +
 			" kept a value in a local copy that reads do not show"})

@@ -34,9 +34,9 @@ type earlierRunsChecker struct{ everyRead bool }
 
 func (earlierRunsChecker) Name() string { return "earlier" }
 
-// Brief tells the checker the consistency model.
-func (earlierRunsChecker) Brief(p harness.Plan) harness.Checker {
-	model := p.Terms.Promise
+// WithPlan tells the checker the consistency model.
+func (earlierRunsChecker) WithPlan(p harness.Plan) harness.Checker {
+	model := p.Terms.Model
 	return earlierRunsChecker{model == harness.Linearizable || model == harness.StrictSerializable}
 }
 
@@ -92,7 +92,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 	}
 
 	all := story.Count(len(reads), "key", "keys") + " of earlier runs"
-	return buildFinding(found.Among(len(reads)), all, doubts,
+	return buildFinding(found.WithCases(len(reads)), all, doubts,
 		map[string]float64{"keys": float64(len(reads))},
 		summaryClause{replica.LostWrite, "of " + all + " were lost: no read of them showed the write"},
 		summaryClause{UnreadableKey, "of " + all + " could no longer be read through any node"},

@@ -145,8 +145,8 @@ type expiryCheck struct {
 func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c := &expiryCheck{
 		expiryModel: newExpiryModel(e.terms.TTLGranularity, h),
-		model:       e.terms.Promise,
-		doubles:     e.terms.Doubles,
+		model:       e.terms.Model,
+		doubles:     e.terms.MayApplyTwice,
 		repairs:     e.terms.Repair != harness.RepairNever,
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
@@ -161,7 +161,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c.staleReadCases = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
 	c.convergenceCases = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
 
-	if e.terms.Promise.Base() == harness.LastWriteWins {
+	if e.terms.Model.Base() == harness.LastWriteWins {
 		c.lostWriteCases.Name = string(NoLostKeys)
 	}
 	return c

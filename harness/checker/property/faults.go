@@ -55,7 +55,7 @@ func injectedFaults(h []harness.Op) (all []injectedFault) {
 
 // isVerifiablyHealed reports whether a fault was verifiably healed, or had nothing to affect.
 func isVerifiablyHealed(e harness.Evidence) bool {
-	return e.Proven() || e.Missed && len(e.Problems) == 1
+	return e.IsVerified() || e.Missed && len(e.Problems) == 1
 }
 
 // areAllFaultsHealed reports whether all faults are gone, also those whose injection has failed.

@@ -90,12 +90,12 @@ func (unminimizedChecker) ExplainsMinimally() {}
 func runFeature(
 	t *testing.T, workload string, store *featureStore, model harness.ConsistencyModel, ordered bool,
 ) harness.Result {
-	terms := harness.Terms{Promise: model, Listings: harness.Listings{
-		Promise: model, Ordered: ordered, Repeats: store.has("may-repeat"),
+	terms := harness.Terms{Model: model, Listings: harness.Listings{
+		Model: model, Ordered: ordered, Repeats: store.has("may-repeat"),
 		ExceedsLimit: store.has("may-exceed"), ShowsExpired: store.has("may-show-expired"),
 	}}
 	if model == harness.SessionOrder {
-		terms.Listings.Promise = harness.EventuallyOne
+		terms.Listings.Model = harness.EventuallyOne
 	}
 
 	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL}
@@ -171,7 +171,7 @@ func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 					h[i].TTL = 10 * s
 				}
 			}
-			terms := harness.Terms{Promise: harness.Quorum, TTLGranularity: s}
+			terms := harness.Terms{Model: harness.Quorum, TTLGranularity: s}
 			f := property.ExpiryOf(terms).Checker().Check(t.Context(), h)
 			if f.Verdict != marks[want] {
 				t.Errorf("%s, offset %v: got %s: %s; want %s", reads, offset, f.Verdict, f.Summary, marks[want])
@@ -214,7 +214,7 @@ func TestScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
 
 		healed := script
 		healed.Action, healed.Time = timeline.Heal, 6*s
-		terms := harness.Terms{Promise: harness.Quorum}
+		terms := harness.Terms{Model: harness.Quorum}
 		f := property.ExpiryOf(terms).Checker().Check(t.Context(), append(h, script, healed))
 		got := f.Claims[slices.IndexFunc(f.Claims, func(r harness.ClaimResult) bool { return r.Name == c.claim })]
 		if got.Outcome != c.want || len(got.Exempt) != c.wantExempt ||

@@ -67,7 +67,7 @@ func searchLinearizations(ctx context.Context, keys iter.Seq[*keyHistory], _ *ba
 	}
 
 	all := story.Count(total, "key", "keys")
-	return buildFinding(found.Among(total), all, doubts, map[string]float64{},
+	return buildFinding(found.WithCases(total), all, doubts, map[string]float64{},
 		summaryClause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
 }
 

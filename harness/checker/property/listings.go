@@ -48,7 +48,7 @@ func ExpiringListingsChecker(t harness.Terms) (harness.Checker, error) {
 }
 
 func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
-	p := t.Listings.Promise
+	p := t.Listings.Model
 	weak := []harness.ConsistencyModel{"", harness.EventuallyOne, harness.SiblingsKept, harness.LastWriteWins}
 	if !forbidsStaleReads(p) && !slices.Contains(weak, p) {
 		return nil, fmt.Errorf("cannot check listings against %s: claim eventual or quorum", p)
@@ -131,7 +131,7 @@ func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
 	c.listedKeyCases = claim.CaseCounter{Name: "convergent listings", Singular: "listed key", Plural: "listed keys"}
 	c.wellFormedCases = claim.CaseCounter{Name: "well-formed listings", Singular: "listing", Plural: "listings"}
 	c.orderCases = claim.CaseCounter{Name: "ordered listings", Singular: "listing", Plural: "listings"}
-	if forbidsStaleReads(c.Promise) {
+	if forbidsStaleReads(c.Model) {
 		c.listedKeyCases.Name = "no stale listings"
 	}
 	return c
@@ -143,15 +143,15 @@ func (c *listingCheck) loadBatch(lines []harness.Op) {
 	c.all, c.final = c.listingsOf(lines)
 
 	t := c.terms
-	anyWinner := c.Promise.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins
-	model := t.Promise
-	if model == harness.Linearizable && c.Promise != harness.Linearizable {
+	anyWinner := c.Model.Base() == harness.LastWriteWins || t.Model.Base() == harness.LastWriteWins
+	model := t.Model
+	if model == harness.Linearizable && c.Model != harness.Linearizable {
 		model = harness.Quorum // an indeterminate write may reach listings later than gets
 	}
 
 	c.acked = make(map[*keyHistory]*ackedWrites)
 	for _, k := range c.keys {
-		if !t.Doubles {
+		if !t.MayApplyTwice {
 			c.confirmIndeterminateWrites(k, model)
 		}
 		c.acked[k] = c.indexAckedWrites(k, anyWinner)
@@ -162,7 +162,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 	c.counts.all += len(c.all)
 	c.counts.addFinal(c.final)
 
-	fresh := forbidsStaleReads(c.Promise)
+	fresh := forbidsStaleReads(c.Model)
 	for _, l := range c.all {
 		if ctx.Err() != nil {
 			break
@@ -193,11 +193,11 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 func (c *listingCheck) buildFinding() harness.Finding {
 	n := c.counts
 	doubts := n.doubts(c.lastFailure.Error)
-	if n.final == 0 && n.all > 0 && forbidsStaleReads(c.Promise) && c.anyNodeIsDown {
+	if n.final == 0 && n.all > 0 && forbidsStaleReads(c.Model) && c.anyNodeIsDown {
 		doubts = nil // the listings of the load have tested this claim
 	}
 
-	f := c.found.Among(n.all).Finding(fmt.Sprintf("%s, %d of them with several pages",
+	f := c.found.WithCases(n.all).Finding(fmt.Sprintf("%s, %d of them with several pages",
 		story.Count(n.all, "listing", "listings"), n.paged), doubts,
 		map[string]float64{"listings": float64(n.all), "stale_listings": float64(n.stale)})
 	if n.all == 0 && c.lastFailure.Error == "" {
@@ -210,7 +210,7 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	f.Claims = []harness.ClaimResult{
 		c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result(""),
 	}
-	if c.neverRepairs() && !forbidsStaleReads(c.Promise) && f.Claims[0].Outcome == harness.ClaimNotChecked {
+	if c.neverRepairs() && !forbidsStaleReads(c.Model) && f.Claims[0].Outcome == harness.ClaimNotChecked {
 		f.Claims[0] = claim.NotClaimed(c.listedKeyCases.Name)
 	}
 	if c.Ordered {
@@ -237,7 +237,7 @@ func (c *listingCheck) replicasMayDiffer(k *keyHistory) bool {
 
 	return c.neverRepairs() && slices.ContainsFunc(k.ops, func(w *operation) bool {
 		return w.isWrite() && w.outcome != harness.Fail && w.end >= since &&
-			(w.outcome == harness.Info || mayHaveMissedReplica(w.inv.Time, w.end, c.faults, c.terms.Pace))
+			(w.outcome == harness.Info || mayHaveMissedReplica(w.inv.Time, w.end, c.faults, c.terms.TimeLimits))
 	})
 }
 
@@ -378,7 +378,7 @@ func (c *listingCheck) maxOccurrences(l *listing, puts []*operation) int {
 	if c.Ordered {
 		return 1
 	}
-	lags := !forbidsStaleReads(c.Promise) && (!c.isFinal(l) || c.converging)
+	lags := !forbidsStaleReads(c.Model) && (!c.isFinal(l) || c.converging)
 	places := 1
 	for _, w := range puts {
 		if lags || w.effectiveBy() >= l.first.Time {

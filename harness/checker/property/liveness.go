@@ -57,11 +57,11 @@ type livenessChecker struct {
 
 func (livenessChecker) Name() string { return "liveness" }
 
-// Brief tells the checker how slow the store may be, and how many nodes it can do without.
-func (livenessChecker) Brief(p harness.Plan) harness.Checker {
+// WithPlan tells the checker how slow the store may be, and how many nodes it can do without.
+func (livenessChecker) WithPlan(p harness.Plan) harness.Checker {
 	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
 	unusualWrites := p.Terms.Traffic.ValueBytes > 0 || p.Terms.Traffic.UnusualKeys
-	return livenessChecker{p.Terms.Pace, claim, p.Nodes, p.Layout, p.Terms.Promise, unusualWrites}
+	return livenessChecker{p.Terms.TimeLimits, claim, p.Nodes, p.Layout, p.Terms.Model, unusualWrites}
 }
 
 func (l livenessChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
@@ -121,7 +121,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 			longest = max(longest, d.to-d.from)
 			for _, f := range faults {
 				restart := f.Fault.Name == harness.OwnCrash // the store is expected to be down
-				if !restart && d.from <= f.Begun-outageDurationMin && d.to >= min(f.HeldTill, end) {
+				if !restart && d.from <= f.Begun-outageDurationMin && d.to >= min(f.LastConfirmedActive, end) {
 					wasted[f.Fault.ID] = d
 				}
 			}
@@ -136,7 +136,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
 		rc.warnOfNeverWritableNodes()
 	}
-	f := rc.found.Among(count).Finding(
+	f := rc.found.WithCases(count).Finding(
 		"that the store made progress; its longest outage took "+formatSeconds(longest),
 		append(doubts, rc.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})

@@ -138,7 +138,7 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 		loss = "of " + all + " lost acknowledged adds" + where
 	}
 
-	l.Among(losable)
+	l.WithCases(losable)
 	result := buildFinding(l.Collector, writes+" of "+all+deletes.summary(), doubts, map[string]float64{
 		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(l.Total()),
 	}, summaryClause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},

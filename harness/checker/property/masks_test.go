@@ -96,14 +96,14 @@ func (*idleScript) Heal(
 
 func (r *ringStore) terms(workload string) harness.Terms {
 	terms := harness.Terms{
-		Promise: harness.Quorum, TTLGranularity: s,
+		Model: harness.Quorum, TTLGranularity: s,
 		Replication: harness.Replication{N: 3, W: 2, Converges: !r.has("no-converges")},
 		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
 	}
 
 	terms.Listings.Ordered = r.has("ordered")
 	if r.has("lww") {
-		terms.Promise = harness.QuorumLWW
+		terms.Model = harness.QuorumLWW
 	}
 	if workload == "fields" {
 		terms.MergesFields = !r.has("no-merges-fields")
@@ -122,12 +122,12 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		terms.Replication.WPerZone = 0
 	}
 	if r.has("stale-in-zone") || r.has("stale-across-zones") {
-		terms.Promise = terms.Promise.Base()
+		terms.Model = terms.Model.Base()
 	}
 
 	for _, word := range r.words {
 		if model, ok := strings.CutPrefix(word, "model="); ok {
-			terms.Promise = harness.ConsistencyModel(model)
+			terms.Model = harness.ConsistencyModel(model)
 		}
 	}
 

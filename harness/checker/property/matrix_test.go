@@ -148,7 +148,7 @@ func storeFor(row string, model harness.ConsistencyModel) (*fakeStore, harness.T
 	if keys {
 		s.can = []string{harness.Get, harness.Put}
 	}
-	return s, harness.Terms{Promise: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings}}
+	return s, harness.Terms{Model: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings}}
 }
 
 func matrixRows() (all [][]string) {
@@ -166,7 +166,7 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 		for _, claim := range harness.Claims() {
 			_, terms := storeFor(name, claim.Promise)
 			w, err := kv.New(name, terms)
-			if err == nil && w.Terms.Promise != claim.Promise {
+			if err == nil && w.Terms.Model != claim.Promise {
 				continue // an alias of a model that has its own row
 			}
 			listed := slices.ContainsFunc(matrixRows(), func(row []string) bool {
@@ -181,7 +181,7 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 
 func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	final := property.FinalState{Type: property.Set}
-	_, err := property.ChecksForModel(harness.Terms{Promise: harness.SessionOrder}, []property.Check{
+	_, err := property.ChecksForModel(harness.Terms{Model: harness.SessionOrder}, []property.Check{
 		property.WithProperties(property.PhantomsChecker(property.Set, false), property.NoPhantoms),
 		property.WithProperties(final.LostWritesChecker(), property.NoLostWrites),
 		property.WithProperties(final.ConvergenceChecker(), property.Convergence),
@@ -250,7 +250,7 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 		t.Fatalf("got %s, want %s:\n%s", res.Verdict, want, strings.Join(res.Reasons, "\n"))
 	}
 	if want == harness.Valid && res.Plan.Workload != "bank" { // it checks only an invariant
-		for _, p := range property.OfModel(res.Plan.Terms.Promise) {
+		for _, p := range property.OfModel(res.Plan.Terms.Model) {
 			if !strings.Contains(strings.Split(strings.Join(res.Reasons, "\n"), "not checked")[0], string(p)) {
 				t.Errorf("the verdict does not name %s: %q", p, res.Reasons)
 			}

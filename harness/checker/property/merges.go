@@ -36,7 +36,7 @@ func FieldMergeResult(terms harness.Terms, h *batch.History, findings []harness.
 		verdict = harness.Worst(verdict, f.Verdict)
 	}
 
-	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
+	final := FinalState{Type: Register, AnyWinner: terms.Model.Base() == harness.LastWriteWins}
 	fields := claim.CaseCounter{Name: FieldMergeClaim, Singular: "field", Plural: "fields"}
 	builtIn := slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
 		return w.Fault.Does(harness.RunsUserCode)
@@ -112,7 +112,7 @@ func (k *keyHistory) mayHaveNeededMerge(row []*keyHistory, faults []timeline.Win
 		}
 		conflicts := func(v *operation) bool {
 			return v.end > w.inv.Time && v.inv.Time-catchUpTime <= f.To &&
-				(v.end >= f.HeldTill || maySeparate(f.Fault, w.inv.Node, v.inv.Node))
+				(v.end >= f.LastConfirmedActive || maySeparate(f.Fault, w.inv.Node, v.inv.Node))
 		}
 		if slices.ContainsFunc(row, func(other *keyHistory) bool {
 			return other != k && slices.ContainsFunc(other.acked, conflicts)

@@ -68,7 +68,7 @@ func OfModel(model harness.ConsistencyModel) []Property {
 // is so under last-write-wins, but only for writes that replace a value: clocks explain no lost
 // add.
 func AllowsAnyWinner(t harness.Terms, data Type) bool {
-	return t.Promise.Base() == harness.LastWriteWins && (data == Register || t.Rewrites)
+	return t.Model.Base() == harness.LastWriteWins && (data == Register || t.Rewrites)
 }
 
 // A Check is a checker with the properties that it verifies. Its findings name these properties.
@@ -87,7 +87,7 @@ func WithProperties(c harness.Checker, properties ...Property) Check {
 // ChecksForModel returns the checks that belong to a store's model. It fails if they leave one of the
 // model's properties unchecked. Convergence comes last, so that any other violation is the headline.
 func ChecksForModel(terms harness.Terms, offered []Check) ([]harness.Checker, error) {
-	wanted := slices.DeleteFunc(OfModel(terms.Promise), func(p Property) bool {
+	wanted := slices.DeleteFunc(OfModel(terms.Model), func(p Property) bool {
 		return p == Convergence && terms.Repair == harness.RepairNever
 	})
 	missing := slices.Clone(wanted)
@@ -109,7 +109,7 @@ func ChecksForModel(terms harness.Terms, offered []Check) ([]harness.Checker, er
 	}
 
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], terms.Promise)
+		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], terms.Model)
 	}
 	return append(selected, last...), nil
 }
@@ -121,7 +121,7 @@ func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // CheckBatches implements [batch.Checker].
 func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	f := allowForUnreadReplicas(ctx, c.terms, c.Alone(), h, batch.Check(ctx, c.Checker, h))
+	f := allowForUnreadReplicas(ctx, c.terms, c.WithOwnIndex(), h, batch.Check(ctx, c.Checker, h))
 	for _, p := range c.Properties {
 		f.Properties = append(f.Properties, string(p))
 	}
@@ -131,11 +131,11 @@ func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Findi
 	return f
 }
 
-// Alone returns the checker to use when minimizing a counterexample. That checker shares no index
-// with other checkers, and ignores how long the run waited for convergence.
-func (c Check) Alone() harness.Checker {
+// WithOwnIndex returns the checker to use when minimizing a counterexample. That checker shares no
+// index with other checkers, and ignores how long the run waited for convergence.
+func (c Check) WithOwnIndex() harness.Checker {
 	if shared, ok := c.Checker.(optional.IndexSharer); ok {
-		return shared.Alone()
+		return shared.WithOwnIndex()
 	}
 	return c.Checker
 }

@@ -103,7 +103,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 
 	all := story.Count(reads, "read", "reads")
 	of := "of " + all + " showed "
-	return buildFinding(found.Among(reads), all, doubts, map[string]float64{"answers": float64(reads)},
+	return buildFinding(found.WithCases(reads), all, doubts, map[string]float64{"answers": float64(reads)},
 		summaryClause{p.unwritten, of + "something that was never written to their key"},
 		summaryClause{causality.FailedVisible, of + "a write that had failed"},
 		summaryClause{p.future, of + "a write that had not begun"},

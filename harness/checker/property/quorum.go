@@ -191,7 +191,7 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.
 		figures["stale_final_keys"] = float64(staleKeys)
 	}
 
-	f := found.Among(afterWrite+finalKeys).Finding(checked, nil, figures)
+	f := found.WithCases(afterWrite+finalKeys).Finding(checked, nil, figures)
 	if f.Verdict == harness.Invalid {
 		f.Summary = staleSummary(figures)
 	}

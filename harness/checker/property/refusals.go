@@ -35,7 +35,7 @@ func (rc *recoveryCheck) excuseForRefusedWrites(g hangingNode) string {
 		return "the writes may need a node whose data was damaged or lost"
 	case rc.hadFault(harness.SkewsClocks, g.since):
 		return "the store may be waiting for a clock that was skewed"
-	case storeerror.IsOutOfSpace(g.Error) && !rc.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
+	case storeerror.IsOutOfSpace(g.Error) && !rc.hadFault(harness.ImpairsDisk|harness.RunsUserCode, g.since):
 		return "the load may have filled the store"
 	case g.RefusesWrites && !newKeys:
 		return "the run could only repeat earlier operations, which the store may rightly refuse"

@@ -17,7 +17,7 @@ var repairSeeds = flag.Uint64("repair-seeds", 150, "runs of TestVerdictIsTrueInE
 
 // drawRepairCase returns a store that repairs as it says, and has no bug.
 func drawRepairCase(seed uint64) convergenceCase {
-	c, r := drawConvergenceCase(seed), runner.Stream(seed, "repair")
+	c, r := drawConvergenceCase(seed), runner.RandomStream(seed, "repair")
 	c.endLoadAt, c.stopAt = 0, 0
 	c.declared = chooseFrom(r, harness.RepairAutomatic, harness.RepairByOperator, harness.RepairNever)
 

@@ -51,7 +51,7 @@ type quiescingTarget struct {
 	at time.Time
 }
 
-func (q quiescingTarget) Quiet(context.Context, harness.Cluster, []harness.NodeID) (string, error) {
+func (q quiescingTarget) PendingWork(context.Context, harness.Cluster, []harness.NodeID) (string, error) {
 	if time.Now().Before(q.at) {
 		return "waiting to handoff", nil
 	}

@@ -86,7 +86,7 @@ func checkSessions(_ context.Context, keys iter.Seq[*keyHistory], _ *batch.Histo
 	}
 
 	all := story.Count(reads, "read", "reads")
-	f := buildFinding(found.Among(max(afterWrite, afterRead)),
+	f := buildFinding(found.WithCases(max(afterWrite, afterRead)),
 		fmt.Sprintf("%s, %d of them after the client's own write", all, afterWrite), doubts,
 		map[string]float64{"reads": float64(reads)},
 		summaryClause{causality.OwnWriteUnread, "of " + all + " lacked the client's own acknowledged write"},

@@ -247,9 +247,10 @@ func (s *fakeStore) serveConn(conn net.Conn) {
 
 // directProtocol returns the protocol of a [directClient].
 func (s *fakeStore) directProtocol(terms harness.Terms) thirdparty.Protocol {
-	return thirdparty.NewDriverProtocol(terms.Abilities, func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-		return directClient{store: s, node: h.Node}, nil
-	})
+	return thirdparty.NewDriverProtocol(terms.Abilities,
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+			return directClient{store: s, node: h.Node}, nil
+		})
 }
 
 // A directClient calls a node of a store in the same process, for runs on virtual time.

@@ -37,7 +37,7 @@ func allowForUnreadReplicas(
 	ctx context.Context, terms harness.Terms, c harness.Checker, h *batch.History, f harness.Finding,
 ) harness.Finding {
 	isMissingWrite := func(a harness.Anomaly) bool { return missingWriteNouns[a.Kind][0] != "" }
-	mayStayStale := terms.Repair == harness.RepairNever && !forbidsStaleReads(terms.Promise)
+	mayStayStale := terms.Repair == harness.RepairNever && !forbidsStaleReads(terms.Model)
 	dependsOnReplicas := slices.ContainsFunc(f.Anomalies, isMissingWrite) || mayStayStale && isRepairable(f)
 	if f.Verdict != harness.Invalid || !dependsOnReplicas {
 		return f
@@ -54,7 +54,7 @@ func allowForUnreadReplicas(
 	if mayStayStale {
 		faults := timeline.Attempts(h.Shared())
 		certain := batch.Check(ctx, c, h.Map(func(lines []harness.Op) []harness.Op {
-			return withDoubtfulAcknowledgements(lines, faults, terms.Pace)
+			return withDoubtfulAcknowledgements(lines, faults, terms.TimeLimits)
 		}))
 		if certain.Verdict != harness.Invalid {
 			f.Verdict, f.Doubt, f.Summary = harness.Unknown, doubt.UnreadReplicas, describeMissingWrites(f.Counts)+

@@ -104,7 +104,7 @@ func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harne
 		doubts = append(doubts, "no operation to check")
 	}
 
-	f := found.Among(total).Finding(fmt.Sprintf("%s on %s",
+	f := found.WithCases(total).Finding(fmt.Sprintf("%s on %s",
 		story.Count(total, "operation", "operations"), story.Count(keys, "key", "keys")), truncateDoubts(doubts),
 		map[string]float64{"operations": float64(total), "keys": float64(keys)})
 	if total == 0 {

@@ -33,10 +33,11 @@ func TestLimitsReachTheSearchesOfAllWorkloads(t *testing.T) {
 	}
 
 	all := append(reference.Workloads(), combined)
-	terms := harness.Terms{Promise: harness.Linearizable}
+	terms := harness.Terms{Model: harness.Linearizable}
 	terms.Can = slices.Concat(harness.Functions(), harness.Optional.Functions())
 	for _, name := range kv.Names() {
-		// Workloads with deletes have another checker of the name "register", which takes no limits.
+		// Workloads with deletes have another checker of the name "register", which takes no
+		// limits.
 		if w, err := kv.New(name, terms); err == nil && !slices.Contains([]string{"delete", "scan", "fields"}, name) {
 			all = append(all, w)
 		}

@@ -102,7 +102,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	if t.delta > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", t.delta.Seconds())
 	}
-	return c.Among(t.reads).Finding(checked, doubts, figures)
+	return c.WithCases(t.reads).Finding(checked, doubts, figures)
 }
 
 func (t *stalenessStats) add(v *versionedRegister) time.Duration {

@@ -55,7 +55,7 @@ func newVersionedRegister(k *index.Key, finalAnswers []int32) (v *versionedRegis
 			continue
 		}
 
-		seen := k.Seen(a)
+		seen := k.ObservedWrites(a)
 		if len(seen) > 1 {
 			return nil, "a read showed siblings"
 		}

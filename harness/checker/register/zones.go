@@ -79,7 +79,7 @@ func (all *registerResults) finding() harness.Finding {
 	}
 
 	checked := story.Count(all.ops, "operation", "operations") + " on " + story.Count(all.keys, "key", "keys")
-	return all.found.Among(all.ops).Finding(checked, truncateDoubts(all.doubts), map[string]float64{
+	return all.found.WithCases(all.ops).Finding(checked, truncateDoubts(all.doubts), map[string]float64{
 		"operations": float64(all.ops), "keys": float64(all.keys), "gamma_seconds_max": all.gamma.Seconds(),
 	})
 }

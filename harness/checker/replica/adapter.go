@@ -26,11 +26,11 @@ func classify(k *index.Key, x *index.Index) finalState {
 
 // repairs reports whether the store claims that its replicas converge.
 func repairs(x *index.Index) bool {
-	return x.Terms.Promised == nil || x.Terms.Promised(finalstate.DivergentKind)
+	return x.Terms.Forbids == nil || x.Terms.Forbids(finalstate.DivergentKind)
 }
 
 // mayStillChange reports whether a write that the key lacks may only be late.
-func mayStillChange(k *index.Key, x *index.Index) bool { return x.Unrest != "" && !k.Stuck() }
+func mayStillChange(k *index.Key, x *index.Index) bool { return x.PendingWork != "" && !k.Stuck() }
 
 func (k causalAdapter) Outcome(r index.CopyRead) finalstate.Outcome {
 	o := finalstate.Outcome{ID: int(r.Inv), Node: r.Node, OK: r.Answer != index.None}
@@ -51,7 +51,7 @@ func (k causalAdapter) MissingWrites(reads []index.CopyRead) (all []missingWrite
 		if !w.Acked() {
 			continue
 		}
-		if from := k.readsWhere(reads, w, absent); len(from) > 0 && !k.GoneWithDisks(w) {
+		if from := k.readsWhere(reads, w, absent); len(from) > 0 && !k.IsLostWithDisks(w) {
 			isUndoneDelete := k.returnedWrite(w, from) != index.None
 			all = append(all, missingWrite{Write: i, From: from, IsUndoneDelete: isUndoneDelete})
 		}
@@ -76,7 +76,7 @@ func (k causalAdapter) presenceOf(w *index.Write, r index.CopyRead) presence {
 		return present
 	case a.Incomplete && k.x.Terms.ThroughNodes && k.Deleted(w, false): // clients need not name tombstones
 		return present
-	case k.MayHold(a, k.x.Terms.Doubles)(w):
+	case k.MayHold(a, k.x.Terms.MayApplyTwice)(w):
 		return undecided
 	}
 	return absent
@@ -99,8 +99,8 @@ func (k causalAdapter) returnedWrite(w *index.Write, reads []index.CopyRead) int
 		if !w.Tombstone || a.Holds(w) {
 			continue
 		}
-		for _, s := range k.Seen(a) {
-			if s >= 0 && w.Supersedes(&k.Writes[s]) && (!k.x.Terms.Doubles || k.Writes[s].Acked()) {
+		for _, s := range k.ObservedWrites(a) {
+			if s >= 0 && w.Supersedes(&k.Writes[s]) && (!k.x.Terms.MayApplyTwice || k.Writes[s].Acked()) {
 				return int(s)
 			}
 		}

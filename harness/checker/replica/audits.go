@@ -30,12 +30,14 @@ func Audits() harness.Checker { return index.NewKeyChecker("audits", checkAudits
 const EarlierValuesKept = "earlier-values-kept"
 
 func checkAudits(_ context.Context, x *index.Index) harness.Finding {
-	c := x.Collect(invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.Amnesia,
-		invariantkind.TwiceOwner, invariantkind.UnevenShares, invariantkind.OtherLayout, invariantkind.ForgottenMember,
+	c := x.Collect(invariantkind.TreeDrift, invariantkind.DamagedRecord, invariantkind.ForgottenEvents,
+		invariantkind.DuplicateOwner, invariantkind.UnevenShares, invariantkind.OtherLayout,
+		invariantkind.ForgottenMember,
 		invariantkind.ReturnedMember,
-		invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.Starved, invariantkind.StuckHints,
-		invariantkind.AstrayHints, invariantkind.Unchecked, invariantkind.TombstoneLeft, invariantkind.EndlessRepair,
-		invariantkind.WrongAnswer, invariantkind.LostCopy, invariantkind.Neglected, invariantkind.Needless)
+		invariantkind.HintFlood, invariantkind.WastedCalls, invariantkind.NotThrottled, invariantkind.StuckHints,
+		invariantkind.HintsDroppedEarly, invariantkind.TreesUnchecked, invariantkind.TombstoneLeft,
+		invariantkind.EndlessRepair,
+		invariantkind.WrongAnswer, invariantkind.LostCopy, invariantkind.SkippedStep, invariantkind.NeedlessAction)
 
 	nodes := 0
 	var doubts []string
@@ -47,7 +49,7 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
-			if flaw.Kind == invariantkind.Amnesia && wasRolledBack(x.Faults, op.Node) {
+			if flaw.Kind == invariantkind.ForgottenEvents && wasRolledBack(x.Faults, op.Node) {
 				continue // the node is right
 			}
 			if flaw.Kind == invariantkind.EndlessRepair && flaw.Count <= repairsAllowed(x.Faults) {
@@ -86,9 +88,10 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 		return finding.Unknown("an empty history")
 	}
 	if len(x.Audits) == 0 {
-		return c.Among(nodes).Finding("no node: this store cannot audit itself", nil, map[string]float64{"audited": 0})
+		return c.WithCases(nodes).Finding("no node: this store cannot audit itself", nil,
+			map[string]float64{"audited": 0})
 	}
-	return c.Among(nodes).Finding(story.Count(nodes, "node", "nodes"), doubts,
+	return c.WithCases(nodes).Finding(story.Count(nodes, "node", "nodes"), doubts,
 		map[string]float64{"audited": float64(nodes)})
 }
 
@@ -104,7 +107,8 @@ func explainFlaw(flaw harness.Flaw, n harness.NodeID, line int, audited time.Dur
 		text = fmt.Sprintf("Invariant %s is violated by %s.", flaw.Invariant, flaw.What)
 	case flaw.Kind == invariantkind.WrongAnswer:
 		text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
-	case flaw.Kind == invariantkind.LostCopy, flaw.Kind == invariantkind.Neglected, flaw.Kind == invariantkind.Needless:
+	case flaw.Kind == invariantkind.LostCopy, flaw.Kind == invariantkind.SkippedStep,
+		flaw.Kind == invariantkind.NeedlessAction:
 		text = fmt.Sprintf("The monitor saw %s.", flaw.What)
 	}
 

@@ -23,7 +23,7 @@ func Convergence() harness.Checker { return index.NewKeyChecker("convergence", c
 func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 	found := x.Collect(finalstate.StaleReplicaKind, finalstate.DivergentKind, finalstate.MissingReplicaKind)
 	check := finalstate.NewConvergenceCheck[index.CopyRead, int](found, x.Terms.ThroughNodes)
-	check.PendingWork = x.Unrest
+	check.PendingWork = x.PendingWork
 
 	var took []time.Duration
 	slowest := make(map[string]time.Duration)
@@ -41,7 +41,7 @@ func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 		case !state.Differ:
 		case mayStillChange(k, x):
 			state.Class = finalstate.Changing
-		case x.Terms.Uncompared && x.NodesFailed() && k.DifferByUnfinished(x, state.Reads):
+		case x.Terms.NoAntiEntropy && x.NodesFailed() && k.DifferByUnfinished(x, state.Reads):
 			state.Class, halfWritten = finalstate.Converged, halfWritten+1
 		case !x.Terms.ThroughNodes: // the copies of a quiescent store have no excuse for differing
 			state.Class = finalstate.Divergent
@@ -116,7 +116,7 @@ func explainDivergent(k *index.Key, x *index.Index, state finalState) harness.An
 
 	// The faults during these writes are the ones that can have caused the difference.
 	for _, equal := range groups {
-		for _, s := range k.Seen(&k.Answers[equal[0].Answer]) {
+		for _, s := range k.ObservedWrites(&k.Answers[equal[0].Answer]) {
 			lacks := func(r index.CopyRead) bool { return !k.Answers[r.Answer].Holds(&k.Writes[s]) }
 			if s >= 0 && slices.ContainsFunc(state.Reads, lacks) {
 				a.Ops = append(a.Ops, k.Lines[k.Writes[s].Inv].Index)
@@ -134,8 +134,8 @@ func explainDivergent(k *index.Key, x *index.Index, state finalState) harness.An
 		took := k.Lines[state.Reads[len(state.Reads)-1].Done].Time - k.Lines[k.Rounds[0][0].Inv].Time
 		a.Story = append(a.Story, fmt.Sprintf("The key was read in %d rounds, over %.1f s.", n, took.Seconds()))
 	}
-	if x.Unrest != "" {
-		a.Story = append(a.Story, "The cluster reported that it was not quiescent: "+x.Unrest+".")
+	if x.PendingWork != "" {
+		a.Story = append(a.Story, "The cluster reported that it was not quiescent: "+x.PendingWork+".")
 	}
 	return a
 }

@@ -54,7 +54,7 @@ func checkReplicaRegression(ctx context.Context, x *index.Index) harness.Finding
 	}
 
 	figures := map[string]float64{"copies": float64(probes), "compared": float64(compared)}
-	return c.Among(compared).Finding(
+	return c.WithCases(compared).Finding(
 		story.Count(probes, "copy", "copies")+fmt.Sprintf(", %d of them compared with an earlier read", compared),
 		nil,
 		figures,
@@ -73,7 +73,7 @@ func explainReplicaRegression(k *index.Key, was, now index.CopyRead) harness.Ano
 		},
 		Story: []string{
 			fmt.Sprintf("The copy of key %s at %s covered %s and no longer does.", k.Name, now.Node, story.Op(put)),
-			k.TellAnswer(&k.Answers[was.Answer]) + ".", k.TellAnswer(&k.Answers[now.Answer]) + ".",
+			k.DescribeAnswer(&k.Answers[was.Answer]) + ".", k.DescribeAnswer(&k.Answers[now.Answer]) + ".",
 		},
 	}
 }

@@ -91,7 +91,7 @@ func TestLostWritesJudgesByRecordOfDisks(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := historyWithRecord(t, c.script, diskrecord.Record{Changes: []diskrecord.Change{c.change}})
-			checker := LostWrites().(*index.Checker).Under(finding.Terms{Collects: true})
+			checker := LostWrites().(*index.Checker).Under(finding.Terms{CollectsTombstones: true})
 
 			got, kind := checker.Check(t.Context(), h), ""
 			if len(got.Anomalies) > 0 {

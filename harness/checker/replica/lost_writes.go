@@ -52,9 +52,9 @@ func (l Loss) isBuried(k *index.Key, faults []timeline.Window) bool {
 	}.IsBuried(faults)
 }
 
-// Unsettled returns the keys whose last final reads failed or lack an acknowledged write, and those
-// whose reads differ although the store claims to converge.
-func Unsettled(x *index.Index) (keys []string) {
+// UnconvergedKeys returns the keys whose last final reads failed or lack an acknowledged write, and
+// those whose reads differ although the store claims to converge.
+func UnconvergedKeys(x *index.Index) (keys []string) {
 	for _, k := range x.Keys {
 		if len(k.Rounds) > 0 && !classify(k, x).IsSettled(repairs(x)) {
 			keys = append(keys, k.Name)
@@ -95,7 +95,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			if k.Writes[l.Write].In(older) {
 				rank = 1 // prefer the loss of its successor as the example
 			}
-			c.Add(kind, rank, func() harness.Anomaly { return TellLoss(k, x, l) })
+			c.Add(kind, rank, func() harness.Anomaly { return ExplainLoss(k, x, l) })
 		}
 	}
 
@@ -119,7 +119,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			t.partlyReplicated)
 		figures["half_written"] = float64(t.partlyReplicated)
 	}
-	return c.Among(t.acked).Finding(checked, t.doubts(x), figures)
+	return c.WithCases(t.acked).Finding(checked, t.doubts(x), figures)
 }
 
 // lossCounts counts acknowledged writes, and those that were excused or could not be checked.
@@ -151,7 +151,7 @@ func (t lossCounts) doubts(x *index.Index) []string {
 		t.open,
 		"may have been superseded by a context of unknown origin, or by a tombstone of an unknown delete",
 	)
-	doubt(t.moving, "missing when the run ended, but perhaps only late: "+x.Unrest)
+	doubt(t.moving, "missing when the run ended, but perhaps only late: "+x.PendingWork)
 	return doubts
 }
 
@@ -175,13 +175,13 @@ func findLosses(k causalAdapter, t *lossCounts) (losses []Loss) {
 		case len(missing) > 0 && missing[0].Write == i:
 			from := missing[0].From
 			missing = missing[1:]
-			if len(from) < len(k.FinalReads()) && k.x.Terms.Uncompared && k.HandOffCutShort(k.x, w) {
+			if len(from) < len(k.FinalReads()) && k.x.Terms.NoAntiEntropy && k.HandOffCutShort(k.x, w) {
 				t.partlyReplicated++
 			} else {
 				losses = append(losses, Loss{Write: i, Absent: from, Returned: k.returnedWrite(w, from)})
 			}
 		case k.readsWhere(state.Reads, w, absent) != nil:
-			if k.GoneWithDisks(w) {
+			if k.IsLostWithDisks(w) {
 				t.lostWithDisks++
 			}
 		case !isRead:

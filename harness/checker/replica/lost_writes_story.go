@@ -17,10 +17,10 @@ const (
 	explainedSurvivorsMax   = 2 // maximum number of surviving writes that are explained
 )
 
-// TellLoss explains a lost write: which nodes stored it, what every final read returned, why
+// ExplainLoss explains a lost write: which nodes stored it, what every final read returned, why
 // that is wrong, when the write was last seen and first missed, and which faults were active in
 // between.
-func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
+func ExplainLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	w := &k.Writes[l.Write]
 	inv, done := k.Lines[w.Inv], k.Lines[w.Done]
 	a := harness.Anomaly{
@@ -81,7 +81,7 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 // seen the lost write, so it should have remained as their sibling.
 func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss, survivors *index.Answer) {
 	lost := &k.Writes[l.Write]
-	shown := k.Seen(survivors)
+	shown := k.ObservedWrites(survivors)
 	explained, unseen := 0, formatWrittenValue(k, lost)
 	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
@@ -134,7 +134,7 @@ func expectedFinalWrites(k *index.Key) []string {
 		}
 	}
 
-	for _, s := range k.Sights {
+	for _, s := range k.AllObservedWrites {
 		if s >= 0 && k.Writes[s].Effective() {
 			must[int(s)] = true
 		}
@@ -210,7 +210,7 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, l Loss, seen, missed *ind
 		loss.LastSeenAt = k.Lines[seen.Inv].Time
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
 		what := write
-		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
+		if !slices.Contains(k.ObservedWrites(seen), int32(l.Write)) {
 			what = "a successor of " + write
 		}
 		text = fmt.Sprintf("The last response with %s was that to %s, at %s.",

@@ -48,7 +48,7 @@ func checkProgress(_ context.Context, h *batch.History) harness.Finding {
 	if waited == 0 {
 		return finding.Unknown("the run did not wait for the store")
 	}
-	return c.Among(waited).Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
+	return c.WithCases(waited).Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
 }
 
 // mayHaveIrreparableDamage reports whether an audit has found a record that may be beyond repair.

@@ -22,14 +22,14 @@ const (
 // checkSizes reports the keys whose version vectors are too long in a quiescent cluster.
 func checkSizes(x *index.Index, c *finding.Collector) {
 	record, err := diskrecord.Decode(x.Disks)
-	if err != nil || x.Unrest != "" { // an index has a valid record or none
+	if err != nil || x.PendingWork != "" { // an index has a valid record or none
 		return
 	}
 
 	for _, size := range record.Sizes {
 		if what := describeOversize(size); what != "" {
 			text := fmt.Sprintf("Invariant %s is violated by key %s: %s.", vectorsStaySmall, size.Key, what)
-			c.Add(invariantkind.Neglected, 0, func() harness.Anomaly {
+			c.Add(invariantkind.SkippedStep, 0, func() harness.Anomaly {
 				return harness.Anomaly{Key: size.Key, Invariant: vectorsStaySmall, Ops: []int{}, Story: []string{text}}
 			})
 		}

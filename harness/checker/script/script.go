@@ -94,7 +94,7 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	} else {
 		found.Add(FailedStep, 0, func() harness.Anomaly { return explain(o, h) })
 	}
-	return found.Among(len(o.Steps)).Finding(checked, nil, nil)
+	return found.WithCases(len(o.Steps)).Finding(checked, nil, nil)
 }
 
 // explain cites the last request, and the successes whose answers the client had to guess. The

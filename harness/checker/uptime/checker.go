@@ -33,7 +33,7 @@ type checker struct {
 	plan harness.Plan
 }
 
-func (c checker) Brief(p harness.Plan) harness.Checker { return checker{c.Checker, p} }
+func (c checker) WithPlan(p harness.Plan) harness.Checker { return checker{c.Checker, p} }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
@@ -97,7 +97,7 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 		history:     h,
 		requests:    requests,
 		faults:      timeline.Windows(h.Shared()),
-		periods:     steadyPeriods(p, h.Shared(), requests, AllowedRecoveryTime(p.Terms.Pace)),
+		periods:     steadyPeriods(p, h.Shared(), requests, AllowedRecoveryTime(p.Terms.TimeLimits)),
 		overloads:   overloadsOf(h.Shared()),
 		reliable:    map[string]bool{},
 		firstServed: map[requestStream]time.Duration{},
@@ -193,7 +193,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	for _, o := range outages {
 		repeated := recurs || o.lastingFault != nil && len(outages) > 1
 		switch {
-		case !repeated && !o.isSustained(c.plan.Terms.Pace.Notice):
+		case !repeated && !o.isSustained(c.plan.Terms.TimeLimits.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
 			leads = append(leads, harness.Lead{Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from})
@@ -261,7 +261,7 @@ func (c *availabilityCheck) claimResultWithoutOutage(checked map[string]bool) ha
 			faults.Pass()
 		case !isStopOrSymmetricCut(w.Fault):
 			faults.Exempt("of a kind that the claim does not cover")
-		case w.HeldTill <= w.From+c.plan.Terms.Pace.Notice:
+		case w.LastConfirmedActive <= w.From+c.plan.Terms.TimeLimits.Notice:
 			faults.Exempt("no longer than notice")
 		default:
 			faults.Exempt("under which no request had to be served")

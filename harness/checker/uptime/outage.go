@@ -131,7 +131,7 @@ func (c *availabilityCheck) failsBeyondRecoveryTime(own batch.Requests) bool {
 			firstFailure = r.Inv.Time
 		}
 		if hasServed && failures >= consecutiveFailuresMin &&
-			r.Inv.Time-firstFailure >= AllowedRecoveryTime(c.plan.Terms.Pace) {
+			r.Inv.Time-firstFailure >= AllowedRecoveryTime(c.plan.Terms.TimeLimits) {
 			return true
 		}
 	}
@@ -163,7 +163,7 @@ func (o outage) isSustained(notice time.Duration) bool {
 // lateFailureLeads returns a lead if requests failed far into a period without an outage. Clients
 // whose requests hang send so few requests that one late success can pass for a recovery.
 func (c *availabilityCheck) lateFailureLeads(s steadyPeriod, required batch.Requests) []harness.Lead {
-	late := required.Since(s.from + max(sustainedMin, c.plan.Terms.Pace.Notice))
+	late := required.Since(s.from + max(sustainedMin, c.plan.Terms.TimeLimits.Notice))
 	o := outage{steadyPeriod: s, class: "request"}
 	for r := range late.All() {
 		o.attempts++
@@ -216,7 +216,7 @@ func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
 		Story: []string{
 			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
 			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.",
-				last.Inv.Node, story.Nodes(o.reach.HeardBy(last.Inv.Node)), claim),
+				last.Inv.Node, story.Nodes(o.reach.ReachableFrom(last.Inv.Node)), claim),
 			fmt.Sprintf("%s, called at %s, still failed: %s.",
 				story.Subject(h.Invocation(last)), story.Time(last.Inv.Time), last.Done.Error),
 		},

@@ -29,7 +29,7 @@ func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T)
 
 func TestRunWithoutFaultsCanViolateTheClaimButNotConfirmIt(t *testing.T) {
 	plan := harness.Plan{Nodes: []harness.NodeID{"n1", "n2"}}
-	plan.Terms.Availability, plan.Terms.Pace.Notice = "live", 2*time.Second
+	plan.Terms.Availability, plan.Terms.TimeLimits.Notice = "live", 2*time.Second
 
 	for outcome, want := range map[harness.Kind]harness.ClaimOutcome{
 		harness.OK: harness.ClaimNotChecked, harness.Fail: harness.ClaimViolated,
@@ -45,7 +45,7 @@ func TestRunWithoutFaultsCanViolateTheClaimButNotConfirmIt(t *testing.T) {
 			h = append(h, put, done)
 		}
 
-		f := Checker().(harness.PlanAware).Brief(plan).Check(t.Context(), h)
+		f := Checker().(harness.PlanAware).WithPlan(plan).Check(t.Context(), h)
 		if got := f.Claims[0]; got.Outcome != want || got.Missed() {
 			t.Errorf("puts end with %s: got %+v, want %s", outcome, got, want)
 		}

@@ -40,7 +40,7 @@ func (all overloadPeriods) overlap(from, to time.Duration, severely bool) bool {
 // the outage had already become a violation.
 func (c *availabilityCheck) overloadExplains(o outage) bool {
 	const sampling = time.Second // sampling may make an overload seem this much longer
-	pace := c.plan.Terms.Pace
+	pace := c.plan.Terms.TimeLimits
 	from := o.from - AllowedRecoveryTime(pace)
 	if !c.overloads.overlap(from, o.to, true) {
 		return false

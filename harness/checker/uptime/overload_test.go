@@ -62,7 +62,7 @@ func outageUnderPause(overloads []OverloadPeriod) (h []harness.Op) {
 func TestOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
 	const s = time.Second
 	plan := harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}
-	plan.Terms.Availability, plan.Terms.Pace.Notice = "majority", 2*s
+	plan.Terms.Availability, plan.Terms.TimeLimits.Notice = "majority", 2*s
 	for o, want := range map[OverloadPeriod]harness.Verdict{
 		{0, 16 * s, false}:     harness.Invalid,
 		{0, 4 * s, true}:       harness.Invalid, // all requests succeeded under it
@@ -70,7 +70,7 @@ func TestOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
 		{0, 6 * s, true}:       harness.Unknown, // it may have delayed the failover
 		{8 * s, 9 * s, true}:   harness.Unknown,
 	} {
-		f := Checker().(harness.PlanAware).Brief(plan).Check(t.Context(), outageUnderPause([]OverloadPeriod{o}))
+		f := Checker().(harness.PlanAware).WithPlan(plan).Check(t.Context(), outageUnderPause([]OverloadPeriod{o}))
 		if f.Verdict != want {
 			t.Errorf("%+v: got %s: %s, want %s", o, f.Verdict, f.Summary, want)
 		}

@@ -76,7 +76,7 @@ func steadyPeriods(
 			case w.From > change:
 				s.to = min(s.to, w.Begun)
 			default:
-				s.from, s.to = max(s.from, w.From+p.Terms.Pace.Notice), min(s.to, w.HeldTill)
+				s.from, s.to = max(s.from, w.From+p.Terms.TimeLimits.Notice), min(s.to, w.LastConfirmedActive)
 				s.faults, clear = append(s.faults, w), clear && isStopOrSymmetricCut(w.Fault)
 			}
 		}
@@ -153,7 +153,7 @@ func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool 
 
 	for _, role := range p.Layout.Roles {
 		reached := slices.DeleteFunc(slices.Clone(role.Nodes), func(other harness.NodeID) bool {
-			return !s.reach.Hears(n, other) || slices.Contains(s.absentNodes, other)
+			return !s.reach.CanReach(n, other) || slices.Contains(s.absentNodes, other)
 		})
 		needed := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
 		if needed && len(reached) < c.minReachableNodes(len(role.Nodes)) {

@@ -25,7 +25,7 @@ func TestAvailabilityCountsWithinEachRole(t *testing.T) {
 		}
 		plan.Nodes = plan.Layout.NodesOr(nil)
 
-		got := Checker().(harness.PlanAware).Brief(plan).Check(t.Context(), outageUnderPause(nil))
+		got := Checker().(harness.PlanAware).WithPlan(plan).Check(t.Context(), outageUnderPause(nil))
 		if got.Verdict != c.want {
 			t.Errorf("an outage without %s: got %s, want %s: %s", name, got.Verdict, c.want, got.Summary)
 		}

@@ -11,7 +11,7 @@ import (
 // unreachableNodes returns the nodes that n cannot count on in the period.
 func (s steadyPeriod) unreachableNodes(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(slices.Clone(nodes), func(m harness.NodeID) bool {
-		return s.reach.Hears(n, m) && !slices.Contains(s.absentNodes, m)
+		return s.reach.CanReach(n, m) && !slices.Contains(s.absentNodes, m)
 	})
 }
 

@@ -223,10 +223,10 @@ func testDiskFaultAPI(t testStep, c harness.Cluster, d harness.DiskFaulter) {
 	ctx, n := t.Context(), c.Nodes()[0]
 	undisturb := func() {
 		t.Helper()
-		if err := d.Undisturb(ctx, n); err != nil {
+		if err := d.HealDiskFault(ctx, n); err != nil {
 			t.Fatalf("heal the disk of %s: %v", n, err)
 		}
-		if hit, err := d.Disturbed(ctx, n); hit != 0 || err != nil {
+		if hit, err := d.DiskFaultHits(ctx, n); hit != 0 || err != nil {
 			t.Errorf("a healed disk has hit %d operations, %v", hit, err)
 		}
 	}
@@ -240,7 +240,7 @@ func testDiskFaultAPI(t testStep, c harness.Cluster, d harness.DiskFaulter) {
 		}
 
 		if fault.AtRest() {
-			if err := d.Disturb(ctx, n, fault); err == nil {
+			if err := d.InjectDiskFault(ctx, n, fault); err == nil {
 				t.Errorf("%s: files of a living node were damaged", name)
 			}
 			continue
@@ -249,18 +249,18 @@ func testDiskFaultAPI(t testStep, c harness.Cluster, d harness.DiskFaulter) {
 		if fault.HarmsFile() {
 			continue // the suite's nodes need not have files
 		}
-		if err := d.Disturb(ctx, n, fault); err != nil {
+		if err := d.InjectDiskFault(ctx, n, fault); err != nil {
 			t.Fatalf("%s: disturb the disk of %s: %v", name, n, err)
 		}
-		if _, err := d.Disturbed(ctx, n); err != nil {
+		if _, err := d.DiskFaultHits(ctx, n); err != nil {
 			t.Errorf("%s: count what the disk of %s did: %v", name, n, err)
 		}
 		undisturb()
 	}
 
 	for what, err := range map[string]error{
-		"an unknown node": d.Disturb(ctx, "nobody", diskFaultByName[harness.DiskSlow]),
-		"no fault":        d.Disturb(ctx, n, harness.DiskFault{}),
+		"an unknown node": d.InjectDiskFault(ctx, "nobody", diskFaultByName[harness.DiskSlow]),
+		"no fault":        d.InjectDiskFault(ctx, n, harness.DiskFault{}),
 	} {
 		if err == nil {
 			t.Errorf("%s: got no error, want one", what)

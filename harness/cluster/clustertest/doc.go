@@ -4,5 +4,5 @@
 //
 // The suite is independent of the store. It requires only that each node sends to every other at
 // least once a second, so that a partition has packets to drop. It waits on conditions and has no
-// deadline shorter than [Patience], so it works on a loaded machine as well as in virtual time.
+// deadline shorter than [WaitTimeout], so it works on a loaded machine as well as in virtual time.
 package clustertest

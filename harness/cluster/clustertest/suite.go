@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Patience is how long the suite waits for an expected condition.
-const Patience = 30 * time.Second
+// WaitTimeout is how long the suite waits for an expected condition.
+const WaitTimeout = 30 * time.Second
 
 // Run tests a backend. It calls fresh once, which must return a stopped cluster of at least four
 // nodes; the suite starts and stops it. Run uses no subtests, so that it works inside a synctest
@@ -273,11 +273,11 @@ func expectBlockedIgnoringNode(
 // await polls a condition, and fails the test if it does not hold within Patience.
 func await(t testStep, what string, happened func() bool) {
 	t.Helper()
-	for left := Patience; left > 0; left -= 50 * time.Millisecond {
+	for left := WaitTimeout; left > 0; left -= 50 * time.Millisecond {
 		if happened() {
 			return
 		}
 		time.Sleep(50 * time.Millisecond)
 	}
-	t.Fatalf("%s: did not happen within %s", what, Patience)
+	t.Fatalf("%s: did not happen within %s", what, WaitTimeout)
 }

@@ -413,7 +413,7 @@ func (c *buggyCluster) Offset(_ context.Context, n harness.NodeID) (time.Duratio
 
 func (c *buggyCluster) DiskFaults() []string { return []string{harness.DiskFull} }
 
-func (c *buggyCluster) Disturb(ctx context.Context, n harness.NodeID, d harness.DiskFault) error {
+func (c *buggyCluster) InjectDiskFault(ctx context.Context, n harness.NodeID, d harness.DiskFault) error {
 	if !slices.Contains(c.Nodes(), n) {
 		return errors.New("no such node")
 	}
@@ -423,11 +423,11 @@ func (c *buggyCluster) Disturb(ctx context.Context, n harness.NodeID, d harness.
 	return errors.Join(c.check(ctx, nil), d.Valid())
 }
 
-func (c *buggyCluster) Undisturb(ctx context.Context, _ harness.NodeID) error {
+func (c *buggyCluster) HealDiskFault(ctx context.Context, _ harness.NodeID) error {
 	return c.check(ctx, nil)
 }
 
-func (c *buggyCluster) Disturbed(context.Context, harness.NodeID) (uint64, error) {
+func (c *buggyCluster) DiskFaultHits(context.Context, harness.NodeID) (uint64, error) {
 	if c.bug == "healed disks count" {
 		return 1, nil
 	}

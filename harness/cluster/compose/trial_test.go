@@ -120,7 +120,7 @@ func TestBindMountThatANodeNeedsIsNotEmptied(t *testing.T) {
 	files := composeFolder(t, "services: {a: {image: s, expose: [1], volumes: ['./i:/id', './d:/data']}}",
 		"i/myid", "d/old")
 	got := notesAfterTrial(t, Options{Files: files}, func(p *docker.Project) (observations, error) {
-		emptied := func(c docker.Copy) bool { return c.Hollow == "/id" }
+		emptied := func(c docker.Copy) bool { return c.EmptyDir == "/id" }
 		if slices.ContainsFunc(p.Services[0].Copies, emptied) {
 			return nil, errors.New("no id")
 		}

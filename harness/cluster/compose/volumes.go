@@ -74,8 +74,8 @@ func (f *File) mountPrivateVolumes(
 
 		fileCopy := docker.Copy{Source: v.Source, Target: target}
 		for _, dir := range emptied {
-			if isInDir(dir, target) && fileCopy.Hollow != target {
-				fileCopy.Hollow = dir
+			if isInDir(dir, target) && fileCopy.EmptyDir != target {
+				fileCopy.EmptyDir = dir
 			}
 		}
 		if err != nil { // Compose creates it

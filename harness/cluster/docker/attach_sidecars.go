@@ -172,7 +172,7 @@ var errAlreadyAttached = errors.New("another run is attached to it")
 // sidecar.
 func (c userContainer) alreadyAttachedError(sidecar map[string]string) error {
 	remedy := "wait for it to finish, or stop it and run 'cartwheel clean'"
-	if Ownerless(sidecar) {
+	if IsOrphaned(sidecar) {
 		remedy = "it is gone, and 'cartwheel clean' says what keeps it from being removed"
 	}
 	return fmt.Errorf("%s: %w: %s, process %s on %s; %s",
@@ -184,7 +184,7 @@ func (c userContainer) alreadyAttachedError(sidecar map[string]string) error {
 func checkNotAttached(nodes, all []userContainer) error {
 	var errs []error
 	for _, u := range nodes {
-		if c, held := u.findSidecar(all); held && !Ownerless(c.labels) {
+		if c, held := u.findSidecar(all); held && !IsOrphaned(c.labels) {
 			errs = append(errs, u.alreadyAttachedError(c.labels))
 		}
 	}
@@ -195,7 +195,7 @@ func checkNotAttached(nodes, all []userContainer) error {
 func hasAbandonedSidecar(nodes, all []userContainer) bool {
 	return slices.ContainsFunc(nodes, func(u userContainer) bool {
 		c, held := u.findSidecar(all)
-		return held && Ownerless(c.labels)
+		return held && IsOrphaned(c.labels)
 	})
 }
 

@@ -340,7 +340,7 @@ func TestPartitionsAndKillsOfAttachedNodesAreVerified(t *testing.T) {
 	heal := func(f harness.Fault) {
 		e := proofs[f.ID]
 		mustSucceed(t, both.Heal(t.Context(), a, f, &e, now))
-		if !e.Proven() {
+		if !e.IsVerified() {
 			t.Errorf("%s of %v is not verified: %+v", f.Kind, f.Nodes, e)
 		}
 	}

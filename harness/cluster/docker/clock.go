@@ -118,10 +118,10 @@ func probeClockSkewSupport(ctx context.Context, cli *client.Client, toolsImage s
 // checkClockSkewSupport adds to a report whether clocks can be skewed.
 func (r *Report) checkClockSkewSupport(ctx context.Context, cli *client.Client, toolsImage string) {
 	if err := probeClockSkewSupport(ctx, cli, toolsImage); err != nil {
-		r.addCheck("clock skew", Lacking, err.Error(), clockRemedy)
+		r.addCheck("clock skew", LevelLimited, err.Error(), clockRemedy)
 		return
 	}
-	r.addCheck("clock skew", Fine, "the vDSO of a process can be patched", "")
+	r.addCheck("clock skew", LevelOK, "the vDSO of a process can be patched", "")
 }
 
 // clock returns a node's clock.
@@ -178,14 +178,14 @@ func (c *Cluster) reapplySkew(ctx context.Context, r *runningCluster, n harness.
 }
 
 // Offset verifies the vDSO patch in every process of the node, and measures the clock's offset. It
-// queries the store if [Options.Wall] is set, or else a process with the same patch.
+// queries the store if [Options.ReadWallClock] is set, or else a process with the same patch.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Duration, err error) {
 	clock, err := c.clock(n)
 	if err == nil {
 		offset, err = clock.Offset(ctx)
 	}
-	if err == nil && c.opts.Wall != nil {
-		offset, err = ClockOffset(func() (time.Time, error) { return c.opts.Wall(ctx, c, n) })
+	if err == nil && c.opts.ReadWallClock != nil {
+		offset, err = ClockOffset(func() (time.Time, error) { return c.opts.ReadWallClock(ctx, c, n) })
 	}
 	return offset, wrapError(err, "offset of %s's clock", n)
 }

@@ -22,10 +22,10 @@ var (
 // root file system and the engine's default capabilities. The members arguments are those of
 // [Options.Command].
 type Custom struct {
-	User       string // default: the image's
-	MainAlone  bool   // pause only the container's main process
-	Entrypoint func(n harness.NodeID, members map[harness.NodeID]string) []string
-	Env        func(n harness.NodeID, members map[harness.NodeID]string) []string
+	User          string // default: the image's
+	PauseMainOnly bool   // pause only the container's main process
+	Entrypoint    func(n harness.NodeID, members map[harness.NodeID]string) []string
+	Env           func(n harness.NodeID, members map[harness.NodeID]string) []string
 	// Files returns the files to put into the container, by path.
 	Files func(n harness.NodeID, members map[harness.NodeID]string) map[string]string
 	// Ready returns a command for a node's container that exits with 0 once the store is serving.
@@ -194,7 +194,7 @@ func terminateOrKill(ctx context.Context, nodes harness.Killer, n harness.NodeID
 }
 
 func (p *podFactory) pausesOnlyMainProcess() bool {
-	return p.opts.Custom != nil && p.opts.Custom.MainAlone
+	return p.opts.Custom != nil && p.opts.Custom.PauseMainOnly
 }
 
 // applyCustomOptions applies [Options.Custom] to the recipe of a store's container.

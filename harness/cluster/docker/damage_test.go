@@ -139,17 +139,18 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 		}
 	}
 
-	must(c.Ready(ctx, "n1"), c.Kill(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Rotten: 1, Stays: true}),
-		c.LeaveDamage(ctx, "n1"), c.Restart(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Old: true, Stays: true}))
+	must(c.Ready(ctx, "n1"), c.Kill(ctx, "n1"), c.InjectDiskFault(ctx, "n1", harness.DiskFault{Rotten: 1, Stays: true}),
+		c.LeaveDamage(ctx, "n1"), c.Restart(ctx, "n1"),
+		c.InjectDiskFault(ctx, "n1", harness.DiskFault{Old: true, Stays: true}))
 	cut, err := c.CutPower(ctx, "n1")
 	if err != nil || !cut.SyncedKept || cut.UnsyncedKept {
 		t.Fatalf("got %+v, %v; want only synced data kept", cut, err)
 	}
 	must(c.Restart(ctx, "n1"), c.Kill(ctx, "n1"))
 	runInDataDir(t, c.cluster, "n1", "echo new >conf")
-	must(c.Undisturb(ctx, "n1"))
+	must(c.HealDiskFault(ctx, "n1"))
 	see("on the old disk", "0122 c 2")
-	must(c.Disturb(ctx, "n1", harness.DiskFault{Empty: true, Stays: true}), c.Restart(ctx, "n1"))
+	must(c.InjectDiskFault(ctx, "n1", harness.DiskFault{Empty: true, Stays: true}), c.Restart(ctx, "n1"))
 	see("on the empty disk", "0123 c 1")
 }
 
@@ -174,7 +175,7 @@ func TestDataOfAttachedContainersIsProtected(t *testing.T) {
 	}
 
 	for _, f := range []harness.DiskFault{{Rotting: 1}, {Full: true}, {Empty: true, Stays: true}} {
-		if err := c.Disturb(ctx, "n1", f); !strings.Contains(fmt.Sprint(err), "--allow-damage") {
+		if err := c.InjectDiskFault(ctx, "n1", f); !strings.Contains(fmt.Sprint(err), "--allow-damage") {
 			t.Errorf("%+v: got %v, want the flag", f, err)
 		}
 	}
@@ -191,8 +192,9 @@ func TestDataOfAttachedContainersIsProtected(t *testing.T) {
 		}
 	}()
 
-	if err := errors.Join(c.Disturb(ctx, "n1", harness.DiskFault{Rotting: 1, File: 1, Stays: true}), c.LeaveDamage(ctx,
-		"n1"), c.Disturb(ctx, "n1", harness.DiskFault{Slow: time.Millisecond}), c.Kill(ctx, "n1")); err != nil {
+	if err := errors.Join(c.InjectDiskFault(ctx, "n1", harness.DiskFault{Rotting: 1, File: 1, Stays: true}),
+		c.LeaveDamage(ctx, "n1"), c.InjectDiskFault(ctx, "n1", harness.DiskFault{Slow: time.Millisecond}),
+		c.Kill(ctx, "n1")); err != nil {
 		t.Fatal(err)
 	}
 
@@ -201,13 +203,13 @@ func TestDataOfAttachedContainersIsProtected(t *testing.T) {
 		t.Errorf("got %q, %v; want one flipped bit in notes", log, err)
 	}
 
-	before, err := c.Disturbed(ctx, "n1")
+	before, err := c.DiskFaultHits(ctx, "n1")
 	if err := errors.Join(err, c.Restart(ctx, "n1")); err != nil {
 		t.Fatal(err)
 	}
 
 	eventually(t, "the disk is slow after a restart", func() (bool, string) {
-		hit, err := c.Disturbed(ctx, "n1")
+		hit, err := c.DiskFaultHits(ctx, "n1")
 		return hit > before, fmt.Sprint(hit, err)
 	})
 }

@@ -17,8 +17,8 @@ func (c *Cluster) DiskFaults() []string {
 	return append(inject.SupportedDiskFaults(c.kernel().canTrace), harness.DiskOld, harness.DiskEmpty)
 }
 
-// Disturb injects a disk fault into the node's store. It stays active across restarts.
-func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+// InjectDiskFault injects a disk fault into the node's store. It stays active across restarts.
+func (c *Cluster) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	for _, what := range f.Does() {
 		if supported := c.DiskFaults(); !slices.Contains(supported, what) {
 			return fmt.Errorf("disturb the disk of %s: no %s here, only %v: see 'cartwheel doctor'", n, what, supported)
@@ -44,8 +44,8 @@ func (c *Cluster) injectDiskFault(ctx context.Context, n harness.NodeID, f harne
 	})
 }
 
-// Undisturb heals the node's disk fault.
-func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
+// HealDiskFault heals the node's disk fault.
+func (c *Cluster) HealDiskFault(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "heal the disk of", n, func(r *runningCluster, p *pod) error {
 		p.diskFault = harness.DiskFault{} // even after an error, a restart must not inject it again
 		if err := errors.Join(r.stopDiskFault(ctx, n, p), r.undoFileDamage(ctx, p)); err != nil {
@@ -56,8 +56,8 @@ func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Disturbed counts the calls that the active fault has delayed or failed, across restarts.
-func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
+// DiskFaultHits counts the calls that the active fault has delayed or failed, across restarts.
+func (c *Cluster) DiskFaultHits(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
 	err = c.withNodeLock(ctx, "inspect the disk of", n, func(r *runningCluster, p *pod) error {
 		if hit = p.affectedCalls; !p.traced {
 			return nil

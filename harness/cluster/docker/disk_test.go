@@ -69,17 +69,17 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 		{harness.DiskFault{Full: true}, "no space left on device"},
 		{harness.DiskFault{ReadOnly: true}, "read-only file system"},
 	} {
-		if err := c.Disturb(ctx, "n1", f.fault); err != nil {
+		if err := c.InjectDiskFault(ctx, "n1", f.fault); err != nil {
 			t.Fatal(err)
 		}
 		see(fmt.Sprintf("%+v", f.fault), "n1", f.want, f.fault.Slow)
 		see("the other", "n2", "<nil>", 0)
-		if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit == 0 {
+		if hit, err := c.DiskFaultHits(ctx, "n1"); err != nil || hit == 0 {
 			t.Errorf("%+v: hit %d calls, %v; want at least one", f.fault, hit, err)
 		}
 	}
 
-	before, err := c.Disturbed(ctx, "n1")
+	before, err := c.DiskFaultHits(ctx, "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -94,15 +94,15 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 	}
 
 	see("after a restart", "n1", "read-only file system", 0)
-	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit <= before {
+	if hit, err := c.DiskFaultHits(ctx, "n1"); err != nil || hit <= before {
 		t.Errorf("hit %d calls in all and %d before the restart, %v", hit, before, err)
 	}
-	if err := c.Undisturb(ctx, "n1"); err != nil {
+	if err := c.HealDiskFault(ctx, "n1"); err != nil {
 		t.Fatal(err)
 	}
 
 	see("healed", "n1", "<nil>", 0)
-	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit != 0 {
+	if hit, err := c.DiskFaultHits(ctx, "n1"); err != nil || hit != 0 {
 		t.Errorf("a healed disk has hit %d calls, %v; want none", hit, err)
 	}
 }
@@ -124,10 +124,10 @@ func TestNodeIsHeldAtItsFirstCallAfterAStart(t *testing.T) {
 	}
 
 	must(c.Kill(ctx, "n1"))
-	must(c.Aim(ctx, "n1", harness.Point{Call: harness.AnyPoint, Starting: true}))
+	must(c.ArmPoint(ctx, "n1", harness.Point{Call: harness.AnyPoint, Starting: true}))
 	must(c.Restart(ctx, "n1"))
 	eventually(t, "n1 is held where it counts its starts", func() (bool, string) {
-		s, err := c.Aimed(ctx, "n1")
+		s, err := c.PointStatus(ctx, "n1")
 		return s.Held && s.Reached.File == "lives", fmt.Sprint(s.Reached, err)
 	})
 

@@ -163,8 +163,8 @@ func (d thirdPartyDisks) DiskFaults() []string {
 		func(name string) bool { return d.RefusesDisk(name) != nil })
 }
 
-// Disturb injects a disk fault, unless it is refused.
-func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+// InjectDiskFault injects a disk fault, unless it is refused.
+func (d thirdPartyDisks) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	if d.cluster.layout.HoldsNoData(n) {
 		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
 	}

@@ -42,7 +42,7 @@ func chatterOptions(t *testing.T, run string) Options {
 	}
 	return Options{
 		Run: run, Image: image, Port: chatterPort, Logger: logger(t),
-		Command: sendToAllArgs, Join: sendToSeedsArgs, Wall: wallTimeOf,
+		Command: sendToAllArgs, Join: sendToSeedsArgs, ReadWallClock: wallTimeOf,
 	}
 }
 
@@ -408,7 +408,7 @@ func freezeBySignal(t *testing.T, disk harness.DiskFault) {
 	}
 
 	if disk.Slow > 0 {
-		if err := c.Disturb(t.Context(), "n1", disk); err != nil {
+		if err := c.InjectDiskFault(t.Context(), "n1", disk); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -517,12 +517,12 @@ func TestExamineFindsTheEngineUsable(t *testing.T) {
 	if _, err := HostImage(t.Context(), "", logger(t)); err != nil {
 		t.Fatal(err)
 	}
-	r := Examine(t.Context(), "")
+	r := CheckEngine(t.Context(), "")
 	for _, c := range r.Checks {
 		t.Logf("%s: %s: %s (%s)", c.Name, c.Level, c.Detail, c.Remedy)
 	}
 	if !r.Usable() || !slices.ContainsFunc(r.Checks, func(c Check) bool {
-		return c.Name == "packet filter" && c.Level == Fine
+		return c.Name == "packet filter" && c.Level == LevelOK
 	}) {
 		t.Errorf("got %+v, want an engine that can run clusters", r)
 	}

@@ -15,7 +15,7 @@ import (
 	"cartwheel/nemesis/inject"
 )
 
-// A Check is the result of one test by [Examine].
+// A Check is the result of one test by [CheckEngine].
 type Check struct {
 	Name   string // "engine", "host image", "packet filter", ...
 	Level  Level
@@ -28,9 +28,9 @@ type Level string
 
 // Levels.
 const (
-	Fine    Level = "fine"
-	Lacking Level = "lacking" // some faults or conveniences are missing
-	Broken  Level = "broken"  // no cluster can run
+	LevelOK       Level = "fine"
+	LevelLimited  Level = "lacking" // some faults or conveniences are missing
+	LevelUnusable Level = "broken"  // no cluster can run
 )
 
 // A Report is what Examine found. It holds checks even if there is no engine.
@@ -41,7 +41,7 @@ type Report struct {
 // Usable reports whether a cluster can run.
 func (r Report) Usable() bool {
 	for _, c := range r.Checks {
-		if c.Level == Broken {
+		if c.Level == LevelUnusable {
 			return false
 		}
 	}
@@ -52,9 +52,9 @@ func (r *Report) addCheck(name string, level Level, detail, remedy string) {
 	r.Checks = append(r.Checks, Check{name, level, detail, remedy})
 }
 
-// Examine checks that the engine has what a run needs. If the host image exists, it briefly starts
-// containers to probe the kernel. root is the checkout, as in [Build].
-func Examine(ctx context.Context, root string) Report {
+// CheckEngine checks that the engine has what a run needs. If the host image exists, it briefly
+// starts containers to probe the kernel. root is the checkout, as in [Build].
+func CheckEngine(ctx context.Context, root string) Report {
 	var r Report
 	cli, err := connectEngine(ctx)
 	if err != nil {
@@ -62,7 +62,7 @@ func Examine(ctx context.Context, root string) Report {
 		if errors.Is(err, ErrNoEngine) {
 			detail, _, _ = strings.Cut(detail, "\n") // what follows is the remedy
 		}
-		r.addCheck("engine", Broken, detail, engineRemedy)
+		r.addCheck("engine", LevelUnusable, detail, engineRemedy)
 		return r
 	}
 	defer func() { _ = cli.Close() }()
@@ -74,9 +74,9 @@ func Examine(ctx context.Context, root string) Report {
 	r.checkStoreBinarySource(ctx, cli, root)
 	if exists, ref := r.checkHostImage(ctx, cli); !exists {
 		r.addCheck("packet filter",
-			Lacking, "not tried: there is no host image yet", "the first run builds the image and checks this")
+			LevelLimited, "not tried: there is no host image yet", "the first run builds the image and checks this")
 	} else if tools, err := (Options{HostImage: ref, Root: root}).ensureToolsImage(ctx, cli); err != nil {
-		r.addCheck("containers", Broken, err.Error(), "or use a cluster that needs no sidecars: --nodes-at")
+		r.addCheck("containers", LevelUnusable, err.Error(), "or use a cluster that needs no sidecars: --nodes-at")
 	} else if r.checkKernel(ctx, cli, tools) {
 		r.checkPowerLossSupport(ctx, cli, tools)
 		r.checkClockSkewSupport(ctx, cli, tools)
@@ -89,34 +89,34 @@ func Examine(ctx context.Context, root string) Report {
 func (r *Report) checkEngine(ctx context.Context, cli *client.Client) bool {
 	info, err := cli.Info(ctx)
 	if err != nil {
-		r.addCheck("engine", Broken, err.Error(), engineRemedy)
+		r.addCheck("engine", LevelUnusable, err.Error(), engineRemedy)
 		return false
 	}
 	if info.OSType != "linux" {
-		r.addCheck("engine", Broken, "it runs "+info.OSType+" containers", "switch it to Linux containers")
+		r.addCheck("engine", LevelUnusable, "it runs "+info.OSType+" containers", "switch it to Linux containers")
 		return false
 	}
 	if isSnap(info) {
-		r.addCheck("engine", Broken, errSnap.Error(), snapRemedy)
+		r.addCheck("engine", LevelUnusable, errSnap.Error(), snapRemedy)
 		return false
 	}
 
-	r.addCheck("engine", Fine, fmt.Sprintf("%s at %s, API %s, %s, kernel %s, %d CPUs, %.1f GiB",
+	r.addCheck("engine", LevelOK, fmt.Sprintf("%s at %s, API %s, %s, kernel %s, %d CPUs, %.1f GiB",
 		info.ServerVersion, cli.DaemonHost(), cli.ClientVersion(), info.OperatingSystem,
 		info.KernelVersion, info.NCPU, float64(info.MemTotal)/(1<<30)), "")
 	if info.CgroupDriver == "none" {
-		r.addCheck("cgroups", Lacking, "the engine has none; nodes are paused by SIGSTOP instead",
+		r.addCheck("cgroups", LevelLimited, "the engine has none; nodes are paused by SIGSTOP instead",
 			"run the engine with cgroup v2 and systemd")
 	} else {
-		r.addCheck("cgroups", Fine, fmt.Sprintf("version %s, driver %s", info.CgroupVersion, info.CgroupDriver), "")
+		r.addCheck("cgroups", LevelOK, fmt.Sprintf("version %s, driver %s", info.CgroupVersion, info.CgroupDriver), "")
 	}
 
 	switch info.Driver {
 	case "vfs":
-		r.addCheck("storage", Lacking, "driver vfs copies an image for every container",
+		r.addCheck("storage", LevelLimited, "driver vfs copies an image for every container",
 			"use overlay2 or fuse-overlayfs")
 	default:
-		r.addCheck("storage", Fine, "driver "+info.Driver, "")
+		r.addCheck("storage", LevelOK, "driver "+info.Driver, "")
 	}
 	return true
 }
@@ -126,15 +126,15 @@ func (r *Report) checkStoreBinarySource(ctx context.Context, cli *client.Client,
 	const name = "store image"
 	version, err := cli.ServerVersion(ctx)
 	if err != nil {
-		r.addCheck(name, Broken, err.Error(), engineRemedy)
+		r.addCheck(name, LevelUnusable, err.Error(), engineRemedy)
 		return
 	}
 	from, err := Build{Root: root}.findBinarySource(version.Arch)
 	if err != nil {
-		r.addCheck(name, Lacking, err.Error(), "or test a store that runs already: --attach")
+		r.addCheck(name, LevelLimited, err.Error(), "or test a store that runs already: --attach")
 		return
 	}
-	r.addCheck(name, Fine, from.String(), "")
+	r.addCheck(name, LevelOK, from.String(), "")
 }
 
 // checkHostImage reports whether the host image exists or can be built. It returns the image's name
@@ -143,39 +143,39 @@ func (r *Report) checkHostImage(ctx context.Context, cli *client.Client) (bool, 
 	const name = "host image"
 	ref, _, err := hostImageRefAndRecipe()
 	if err != nil {
-		r.addCheck(name, Broken, err.Error(), "build this program again")
+		r.addCheck(name, LevelUnusable, err.Error(), "build this program again")
 		return false, ""
 	}
 
 	exists, err := hasImage(ctx, cli, ref)
 	if err != nil {
-		r.addCheck(name, Broken, err.Error(), engineRemedy)
+		r.addCheck(name, LevelUnusable, err.Error(), engineRemedy)
 		return false, ""
 	}
 	if exists {
-		r.addCheck(name, Fine, ref, "")
+		r.addCheck(name, LevelOK, ref, "")
 		return true, ref
 	}
 	if exists, err := hasImage(ctx, cli, debianBase); err == nil && exists {
-		r.addCheck(name, Fine, "not built yet; "+debianBase+" is present", "")
+		r.addCheck(name, LevelOK, "not built yet; "+debianBase+" is present", "")
 		return false, ""
 	}
 
 	login, _ := registryAuth(debianBase) // the image is public
 	if _, err := cli.DistributionInspect(ctx, debianBase, login); err == nil {
-		r.addCheck(name, Fine, "not built yet; "+debianBase+" can be pulled", "")
+		r.addCheck(name, LevelOK, "not built yet; "+debianBase+" can be pulled", "")
 		return false, ""
 	}
 
 	for _, tool := range []string{"mmdebstrap", "apt-get"} {
 		if path, err := exec.LookPath(tool); err == nil {
-			r.addCheck(name, Fine,
+			r.addCheck(name, LevelOK,
 				"not built yet; no registry answers, will be made from Debian's packages with "+path, "")
 			return false, ""
 		}
 	}
 
-	r.addCheck(name, Broken, "not built yet, no registry answers, and there is no mmdebstrap",
+	r.addCheck(name, LevelUnusable, "not built yet, no registry answers, and there is no mmdebstrap",
 		"install mmdebstrap (Debian, Ubuntu), or bring "+debianBase+" by 'docker pull' or 'docker load'")
 	return false, ""
 }
@@ -188,9 +188,9 @@ func (r *Report) checkKernel(ctx context.Context, cli *client.Client, toolsImage
 		r.addFaultSupport(k)
 	case k.started:
 		r.addCheck("packet filter",
-			Broken, err.Error(), "use an engine whose kernel has nf_tables or ip_tables with the comment match")
+			LevelUnusable, err.Error(), "use an engine whose kernel has nf_tables or ip_tables with the comment match")
 	default:
-		r.addCheck("containers", Broken, err.Error(),
+		r.addCheck("containers", LevelUnusable, err.Error(),
 			"make 'docker run --init' work with this engine; for Podman, see docs/guides/INSTALL.md")
 		return false
 	}
@@ -199,33 +199,34 @@ func (r *Report) checkKernel(ctx context.Context, cli *client.Client, toolsImage
 
 // addFaultSupport reports which faults a kernel supports.
 func (r *Report) addFaultSupport(k kernelSupport) {
-	r.addCheck("packet filter", Fine, "iptables works, backend "+k.Backend, "")
+	r.addCheck("packet filter", LevelOK, "iptables works, backend "+k.Backend, "")
 	shapes := strings.Join(k.Shapes(), ", ")
 	if k.canTrace {
-		r.addCheck("disk faults", Fine, strings.Join(inject.SupportedDiskFaults(k.canTrace), ", "), "")
-		r.addCheck("crash points", Fine, "processes can be traced; a run that does so starts a sidecar "+
+		r.addCheck("disk faults", LevelOK, strings.Join(inject.SupportedDiskFaults(k.canTrace), ", "), "")
+		r.addCheck("crash points", LevelOK, "processes can be traced; a run that does so starts a sidecar "+
 			"with the power of root on the engine's machine", "")
 	} else {
-		r.addCheck("disk faults", Lacking, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
+		r.addCheck("disk faults", LevelLimited, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
 			strings.Join(inject.SupportedDiskFaults(k.canTrace), ", "), k.traceErr), traceRemedy)
-		r.addCheck("crash points", Lacking, "ptrace is not allowed, so there is no crash and no stall", traceRemedy)
+		r.addCheck("crash points", LevelLimited, "ptrace is not allowed, so there is no crash and no stall",
+			traceRemedy)
 	}
 
 	if k.accountingErr == nil {
-		r.addCheck("child exits", Fine, "process accounting shows the failures of a node's child processes", "")
+		r.addCheck("child exits", LevelOK, "process accounting shows the failures of a node's child processes", "")
 	} else {
-		r.addCheck("child exits", Lacking,
+		r.addCheck("child exits", LevelLimited,
 			fmt.Sprintf("only the exit of a node's first process is seen: %v", k.accountingErr), accountingRemedy)
 	}
 
 	if k.Loss && k.Queue {
-		r.addCheck("packet shaping", Fine, shapes, "")
+		r.addCheck("packet shaping", LevelOK, shapes, "")
 		return
 	}
 	if k.QueueErr != nil {
 		shapes += fmt.Sprintf(" (%v)", k.QueueErr)
 	}
-	r.addCheck("packet shaping", Lacking, "the kernel supports only: "+shapes,
+	r.addCheck("packet shaping", LevelLimited, "the kernel supports only: "+shapes,
 		"use a kernel with xt_statistic and nfnetlink_queue, or the simulated cluster for the others")
 }
 
@@ -277,18 +278,18 @@ func (p *podFactory) startIdleHost(ctx context.Context, extraCapabilities ...str
 func (r *Report) checkLeftovers(ctx context.Context, cli *client.Client) {
 	all, err := listObjects(ctx, cli, runFilter(""))
 	if err != nil {
-		r.addCheck("leftovers", Lacking, err.Error(), "")
+		r.addCheck("leftovers", LevelLimited, err.Error(), "")
 		return
 	}
 
 	machine, now := machineName(), time.Now()
 	stale := all.filterByOwner(func(o ownerProcess) bool { return o.isGone(machine, now, isLeaseHolderGone) })
 	if stale.isEmpty() {
-		r.addCheck("leftovers", Fine, fmt.Sprintf("none; %d containers of live runs", len(all.containers)), "")
+		r.addCheck("leftovers", LevelOK, fmt.Sprintf("none; %d containers of live runs", len(all.containers)), "")
 		return
 	}
 
-	r.addCheck("leftovers", Lacking, fmt.Sprintf("%d containers, %d networks, %d volumes of runs that were killed",
+	r.addCheck("leftovers", LevelLimited, fmt.Sprintf("%d containers, %d networks, %d volumes of runs that were killed",
 		len(stale.containers), len(stale.networks), len(stale.volumes)),
 		"the next run removes them, and so does 'cartwheel clean'")
 }

@@ -57,7 +57,7 @@ func ownerOf(labels map[string]string) ownerProcess {
 }
 
 // Claim marks a run as live until release is called or this process dies. It returns the labels to
-// put on the run's objects, which [Ownerless] checks. It needs no engine.
+// put on the run's objects, which [IsOrphaned] checks. It needs no engine.
 func Claim(ctx context.Context, run string) (labels map[string]string, release func(), err error) {
 	held, err := acquireRunLease(ctx, run)
 	if err != nil {
@@ -67,9 +67,9 @@ func Claim(ctx context.Context, run string) (labels map[string]string, release f
 	return self.labels(run), held.release, nil
 }
 
-// Unreleased reports whether a process has died with a [Claim] on a run whose name has the prefix.
-// Calling forget removes those claims.
-func Unreleased(prefix string) (some bool, forget func()) {
+// HasAbandonedClaims reports whether a process has died with a [Claim] on a run whose name has the
+// prefix. Calling forget removes those claims.
+func HasAbandonedClaims(prefix string) (some bool, forget func()) {
 	paths, _ := filepath.Glob(filepath.Join(leaseDir(), "run-"+prefix+"*.lock"))
 	paths = slices.DeleteFunc(paths, func(path string) bool {
 		gone, _ := isLeaseHolderGone(path)
@@ -94,8 +94,8 @@ func acquireRunLease(ctx context.Context, run string) (*lease, error) {
 	return held, nil
 }
 
-// Ownerless reports whether the run that created an object with these labels is gone.
-func Ownerless(labels map[string]string) bool {
+// IsOrphaned reports whether the run that created an object with these labels is gone.
+func IsOrphaned(labels map[string]string) bool {
 	return ownerOf(labels).isGone(machineName(), time.Now(), isLeaseHolderGone)
 }
 

@@ -65,7 +65,7 @@ func testChildExits(t *testing.T, hasDiskKeepers bool) {
 	// expectFailure lets a child of a hook fail, and then one of the store. It returns the sidecar.
 	expectFailure := func(when, job, want string, thenKill bool) string {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
+		ctx, cancel := context.WithTimeout(t.Context(), clustertest.WaitTimeout)
 		defer cancel()
 
 		var got []string
@@ -108,7 +108,8 @@ func testChildExits(t *testing.T, hasDiskKeepers bool) {
 	}
 
 	if !hasDiskKeepers {
-		mustSucceed(t, c.Restart(t.Context(), "n1"), c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}),
+		mustSucceed(t, c.Restart(t.Context(), "n1"),
+			c.ArmPoint(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}),
 			c.Release(t.Context(), "n1"))
 		expectRoot("traced", expectFailure("traced", "exit 5", "bash status 5", false), true)
 	}

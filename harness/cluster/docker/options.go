@@ -49,8 +49,9 @@ type Options struct {
 	// "offset=1m0s drift=0.5 strobe=2s since=<Unix nanoseconds>", or empty for none. Only
 	// Kubernetes pods use it; a [Cluster] can skew any store without it.
 	ClockFile string
-	// Wall asks a node's store for its time. Default: a process of ours measures the offset.
-	Wall func(ctx context.Context, c harness.Cluster, n harness.NodeID) (time.Time, error)
+	// ReadWallClock asks a node's store for its time. Default: a process of ours measures the
+	// offset.
+	ReadWallClock func(ctx context.Context, c harness.Cluster, n harness.NodeID) (time.Time, error)
 
 	// Capture is a tcpdump filter. Matching packets are recorded at every node, see
 	// [Cluster.Capture]. The filter may use node names, and the host name "clients". See also

@@ -480,8 +480,8 @@ func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) error {
 // logTailLines is how many log lines are shown to explain why a store is not running.
 const logTailLines = "20"
 
-// checkStillRunning returns nil if the store is running, or else [harness.ErrEnded] with its last log
-// lines.
+// checkStillRunning returns nil if the store is running, or else [harness.ErrEnded] with its last
+// log lines.
 func checkStillRunning(ctx context.Context, cli *client.Client, id string) error {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
@@ -490,7 +490,8 @@ func checkStillRunning(ctx context.Context, cli *client.Client, id string) error
 	if state.State.Running {
 		return nil
 	}
-	return fmt.Errorf("%w with status %d; its output:\n%s", harness.ErrEnded, state.State.ExitCode, lastOutput(ctx, cli, id))
+	return fmt.Errorf("%w with status %d; its output:\n%s", harness.ErrEnded, state.State.ExitCode,
+		lastOutput(ctx, cli, id))
 }
 
 func lastOutput(ctx context.Context, cli *client.Client, id string) string {

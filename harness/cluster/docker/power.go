@@ -124,10 +124,10 @@ func (p *podFactory) startIdlePodOnLoopDevice(ctx context.Context, n harness.Nod
 // checkPowerLossSupport reports whether nodes can lose power.
 func (r *Report) checkPowerLossSupport(ctx context.Context, cli *client.Client, hostImage string) {
 	if err := probePowerLoss(ctx, cli, hostImage); err != nil {
-		r.addCheck("power loss", Lacking, err.Error(), powerRemedy)
+		r.addCheck("power loss", LevelLimited, err.Error(), powerRemedy)
 		return
 	}
-	r.addCheck("power loss", Fine, "ext4 on a loop device can be shut down", "")
+	r.addCheck("power loss", LevelOK, "ext4 on a loop device can be shut down", "")
 }
 
 // volumeMount mounts one of a node's volumes. The engine creates it if it is not there.

@@ -137,7 +137,8 @@ func TestPowerLossThatIsCanceledLeavesNoFrozenStore(t *testing.T) {
 		_, err := p.factory.cutPower(ctx, p.node, p.pod, 0)
 		cancel()
 		watching.Wait()
-		if state := checkStillRunning(t.Context(), p.factory.cli, p.storeContainer()); !errors.Is(state, harness.ErrEnded) {
+		state := checkStillRunning(t.Context(), p.factory.cli, p.storeContainer())
+		if !errors.Is(state, harness.ErrEnded) {
 			t.Errorf("the store has not ended: %v, %v", err, state)
 		}
 	})

@@ -23,10 +23,10 @@ import (
 // A Copy is a file or a directory that is put into a container before it starts. It replaces a bind
 // mount, so that nothing in the container can change the original.
 type Copy struct {
-	Source  string // on this machine; empty: Content
-	Content string
-	Target  string
-	Hollow  string // a directory in the container that is copied without its contents
+	Source   string // on this machine; empty: Content
+	Content  string
+	Target   string
+	EmptyDir string // a directory in the container that is copied without its contents
 
 	// Without a Source: the mode, by default 0444, and the owner. [fs.ModeDir] makes it a directory
 	// that the container's user can write.
@@ -107,10 +107,10 @@ func (p *podFactory) copyOne(ctx context.Context, id string, c Copy, to fileOwne
 	for ; dir != "/"; dir = path.Dir(dir) {
 		if _, err := p.cli.ContainerStatPath(ctx, id, dir); err == nil {
 			c.Target = strings.TrimPrefix(c.Target, dir)
-			if hollow, below := strings.CutPrefix(c.Hollow, dir); below {
-				c.Hollow = hollow
+			if hollow, below := strings.CutPrefix(c.EmptyDir, dir); below {
+				c.EmptyDir = hollow
 			} else {
-				c.Hollow = ""
+				c.EmptyDir = ""
 			}
 			break
 		}
@@ -162,7 +162,7 @@ func (c Copy) write(w *tar.Writer, to fileOwner) error {
 		}
 
 		target := path.Join(c.Target, strings.TrimPrefix(name, root))
-		if err != nil && target != c.Hollow {
+		if err != nil && target != c.EmptyDir {
 			return err
 		}
 
@@ -174,7 +174,7 @@ func (c Copy) write(w *tar.Writer, to fileOwner) error {
 
 		h.Name, h.Uname, h.Gname = target[1:], "", ""
 		switch err := w.WriteHeader(to.applyTo(h)); {
-		case err == nil && target == c.Hollow:
+		case err == nil && target == c.EmptyDir:
 			return filepath.SkipDir
 		case err != nil || !info.Mode().IsRegular():
 			return err

@@ -12,8 +12,8 @@ import (
 	"cartwheel/nemesis/inject"
 )
 
-// ErrFixed means that the store under test does not say how a node joins.
-var ErrFixed = errors.New("nodes of this store cannot join: see Options.Join")
+// ErrFixedMembership means that the store under test does not say how a node joins.
+var ErrFixedMembership = errors.New("nodes of this store cannot join: see Options.Join")
 
 // Add creates an additional pod whose store joins the cluster. The store of a [Custom] image is not
 // started: see Enlist.
@@ -30,7 +30,7 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 	switch {
 	case err != nil:
 	case !c.opts.supportsJoin():
-		err = ErrFixed
+		err = ErrFixedMembership
 	case r.pod(n) != nil:
 		err = errors.New("a node with that name exists")
 	}
@@ -110,7 +110,7 @@ func (p *podFactory) joinCommand(self peer, wiped int) []string {
 		}
 	}
 	slices.Sort(seeds)
-	return p.opts.Join(harness.Life(self.node, wiped), p.peerAddress(self), seeds)
+	return p.opts.Join(harness.NodeAfterWipes(self.node, wiped), p.peerAddress(self), seeds)
 }
 
 // Remove removes an added pod, with its containers and volumes.
@@ -184,7 +184,7 @@ func (c *Cluster) Spares() []harness.NodeID {
 func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "wipe", n, func(r *runningCluster, p *pod) error {
 		if !c.opts.supportsJoin() {
-			return ErrFixed
+			return ErrFixedMembership
 		}
 		if alive, err := c.Alive(ctx, n); alive || err != nil {
 			return cmp.Or(err, errors.New("it is running: kill it first"))
@@ -260,7 +260,7 @@ func (c *thirdPartyCluster) Enlist(ctx context.Context, n harness.NodeID, member
 	o := c.cluster.opts
 	return c.cluster.withNodeLock(ctx, "enlist", n, func(r *runningCluster, p *pod) error {
 		if o.Custom.Joining == nil {
-			return ErrFixed
+			return ErrFixedMembership
 		}
 		return r.recreateContainer(ctx, n, p, false, func(b *storeBlueprint) {
 			joining := o.Custom.Joining

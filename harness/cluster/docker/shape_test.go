@@ -56,7 +56,7 @@ func receivedOn(t *testing.T, c *Cluster, l harness.Link) datagramStats {
 func eventually(t *testing.T, what string, look func() (bool, string)) {
 	t.Helper()
 	var last string
-	for begun := time.Now(); time.Since(begun) < clustertest.Patience; {
+	for begun := time.Now(); time.Since(begun) < clustertest.WaitTimeout; {
 		ok, saw := look()
 		if ok {
 			return
@@ -66,7 +66,7 @@ func eventually(t *testing.T, what string, look func() (bool, string)) {
 			break
 		}
 	}
-	t.Fatalf("%s: did not happen within %s; at last: %s", what, clustertest.Patience, last)
+	t.Fatalf("%s: did not happen within %s; at last: %s", what, clustertest.WaitTimeout, last)
 }
 
 // needQueue skips the test if Shapes reports that the kernel has no packet queue.

@@ -24,7 +24,7 @@ const traceRemedy = "use an amd64 or arm64 engine on Linux 5.3 or later that gra
 type tracerSidecars struct {
 	mu        sync.Mutex // guards the fields below
 	byNode    map[harness.NodeID]*inject.Tracer
-	sightings map[harness.NodeID]*harness.Sighting // the last sighting of each node with an aim
+	sightings map[harness.NodeID]*harness.PointStatus // the last sighting of each node with an aim
 }
 
 // sendRequest sends a request about a node's present container to its tracer.
@@ -34,7 +34,7 @@ func (all *tracerSidecars) sendRequest(
 	all.mu.Lock()
 	if all.byNode == nil {
 		all.byNode = map[harness.NodeID]*inject.Tracer{}
-		all.sightings = map[harness.NodeID]*harness.Sighting{}
+		all.sightings = map[harness.NodeID]*harness.PointStatus{}
 	}
 	if all.byNode[n] == nil {
 		// The node's own PID namespace ends with each kill, and a start must be traced from its
@@ -143,9 +143,10 @@ func (c *Cluster) checkTracingAllowed() error {
 	return nil
 }
 
-// Aim implements [harness.ThreadHolder]. It prefers the points that this cluster has tried least.
-// A node whose clock is skewed is traced by that fault as it starts, so its aim has no effect.
-func (c *Cluster) Aim(ctx context.Context, n harness.NodeID, at harness.Point) error {
+// ArmPoint implements [harness.ThreadHolder]. It prefers the points that this cluster has tried
+// least. A node whose clock is skewed is traced by that fault as it starts, so its aim has no
+// effect.
+func (c *Cluster) ArmPoint(ctx context.Context, n harness.NodeID, at harness.Point) error {
 	r, p, err := c.pod(n)
 	if err == nil {
 		err = at.Valid()
@@ -154,7 +155,7 @@ func (c *Cluster) Aim(ctx context.Context, n harness.NodeID, at harness.Point) e
 		_, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{
 			Op: tracer.HoldAtPoint, Point: at, Skip: c.tries.PointsToSkip(at.Seed),
 		})
-		r.tracers.swapSighting(n, new(harness.Sighting))
+		r.tracers.swapSighting(n, new(harness.PointStatus))
 	}
 	return wrapError(err, "aim at %s", n)
 }
@@ -164,7 +165,7 @@ func (c *Cluster) TriedBefore(counts map[string]int) { c.tries.Set(counts) }
 
 // swapSighting replaces the last sighting of a node, and returns the previous one. nil means no
 // aim.
-func (all *tracerSidecars) swapSighting(n harness.NodeID, s *harness.Sighting) (last *harness.Sighting) {
+func (all *tracerSidecars) swapSighting(n harness.NodeID, s *harness.PointStatus) (last *harness.PointStatus) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if last = all.sightings[n]; all.sightings != nil {
@@ -173,17 +174,17 @@ func (all *tracerSidecars) swapSighting(n harness.NodeID, s *harness.Sighting) (
 	return last
 }
 
-// Aimed implements [harness.ThreadHolder].
-func (c *Cluster) Aimed(ctx context.Context, n harness.NodeID) (harness.Sighting, error) {
+// PointStatus implements [harness.ThreadHolder].
+func (c *Cluster) PointStatus(ctx context.Context, n harness.NodeID) (harness.PointStatus, error) {
 	r, p, err := c.pod(n)
 	var reply tracer.Reply
 	if err == nil {
 		reply, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Poll})
 	}
 	if err == nil {
-		r.tracers.swapSighting(n, &reply.Sighting)
+		r.tracers.swapSighting(n, &reply.PointStatus)
 	}
-	return reply.Sighting, wrapError(err, "inspect the threads of %s", n)
+	return reply.PointStatus, wrapError(err, "inspect the threads of %s", n)
 }
 
 // Release implements [harness.ThreadHolder].

@@ -30,7 +30,7 @@ func TestOnlyAFaultStartsATracerThatSeesAllProcesses(t *testing.T) {
 		t.Errorf("%d such containers before any fault, want none", n)
 	}
 
-	mustSucceed(t, c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}))
+	mustSucceed(t, c.ArmPoint(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}))
 	if n := powerful(); n != 1 {
 		t.Errorf("%d such containers during a fault, want 1", n)
 	}

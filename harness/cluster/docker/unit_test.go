@@ -88,8 +88,8 @@ func TestNoEngineSaysHowToGetOne(t *testing.T) {
 		}
 	}
 
-	r := Examine(t.Context(), "")
-	if r.Usable() || len(r.Checks) != 1 || r.Checks[0].Level != Broken ||
+	r := CheckEngine(t.Context(), "")
+	if r.Usable() || len(r.Checks) != 1 || r.Checks[0].Level != LevelUnusable ||
 		r.Checks[0].Remedy == "" || !strings.Contains(r.Checks[0].Detail, "nonsense") {
 		t.Errorf("got %+v, want one broken check that says what it asked, with a remedy", r)
 	}

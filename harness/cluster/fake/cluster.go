@@ -11,32 +11,32 @@ import (
 	"cartwheel/harness"
 )
 
-// Defects are switches that make the cluster violate its contract. [Cluster.Break] can change them
-// at any time.
+// Defects are switches that make the cluster violate its contract. [Cluster.SetDefects] can change
+// them at any time.
 type Defects struct {
-	Start         error // Start returns it
-	Cut           error // Cut blocks half of the links and returns it
-	CutIdle       bool  // Cut succeeds without any effect
-	CutLeaks      bool  // the first link of every cut stays open
-	CutTooMuch    bool  // Cut blocks every link of the cluster
-	CutUncounted  bool  // Dropped returns no counts
-	Mend          int   // this many calls of Mend fail first
-	MendIdle      bool  // Mend succeeds without any effect
-	PauseIdle     bool  // Pause succeeds without any effect
-	PauseAll      bool  // Pause pauses every node
-	ResumeIdle    bool  // Resume succeeds without any effect
-	KillIdle      bool  // Kill and Terminate succeed without any effect
-	KillAll       bool  // Kill and Terminate end every node
-	RestartIdle   bool  // Restart succeeds without any effect
-	Restart       int   // this many calls of Restart fail first
-	ShapeIdle     bool  // Shape succeeds without any effect
-	ShapeLeaks    bool  // Shape skips the first link
-	UnshapeIdle   bool  // Unshape succeeds without any effect
-	SkewIdle      bool  // Skew succeeds without any effect
-	Offset        int   // this many calls of Offset fail first
-	UndisturbIdle bool  // Undisturb succeeds without any effect
-	Probe         error // Probe returns it
-	Homeless      bool  // Probe omits the links of dead nodes, which is allowed
+	Start          error // Start returns it
+	Cut            error // Cut blocks half of the links and returns it
+	CutNoop        bool  // Cut succeeds without any effect
+	CutLeaks       bool  // the first link of every cut stays open
+	CutTooMuch     bool  // Cut blocks every link of the cluster
+	CutUncounted   bool  // Dropped returns no counts
+	Mend           int   // this many calls of Mend fail first
+	MendNoop       bool  // Mend succeeds without any effect
+	PauseNoop      bool  // Pause succeeds without any effect
+	PauseAll       bool  // Pause pauses every node
+	ResumeNoop     bool  // Resume succeeds without any effect
+	KillNoop       bool  // Kill and Terminate succeed without any effect
+	KillAll        bool  // Kill and Terminate end every node
+	RestartNoop    bool  // Restart succeeds without any effect
+	Restart        int   // this many calls of Restart fail first
+	ShapeNoop      bool  // Shape succeeds without any effect
+	ShapeLeaks     bool  // Shape skips the first link
+	UnshapeNoop    bool  // Unshape succeeds without any effect
+	SkewNoop       bool  // Skew succeeds without any effect
+	Offset         int   // this many calls of Offset fail first
+	UndisturbNoop  bool  // Undisturb succeeds without any effect
+	Probe          error // Probe returns it
+	ProbeOmitsDead bool  // Probe omits the links of dead nodes, which is allowed
 }
 
 // ErrStopped is returned by methods that need running nodes.
@@ -77,8 +77,8 @@ func New(n int) *Cluster {
 	return c
 }
 
-// Break changes the defects.
-func (c *Cluster) Break(f func(*Defects)) {
+// SetDefects changes the defects.
+func (c *Cluster) SetDefects(f func(*Defects)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f(&c.defects)
@@ -188,7 +188,7 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 		return ErrStopped
 	case ctx.Err() != nil:
 		return fmt.Errorf("fake: cut for %s: %w", fault, context.Cause(ctx))
-	case d.CutIdle:
+	case d.CutNoop:
 		return nil
 	case d.CutLeaks:
 		links = links[1:]
@@ -240,7 +240,7 @@ func (c *Cluster) Mend(_ context.Context, fault string) error {
 		c.defects.Mend--
 		return errors.New("fake: mend refused")
 	}
-	if !c.defects.MendIdle {
+	if !c.defects.MendNoop {
 		delete(c.cuts, fault)
 	}
 	return nil
@@ -277,7 +277,7 @@ func (c *Cluster) Probe(_ context.Context, links []harness.Link) (map[harness.Li
 
 	arrived := make(map[harness.Link]bool)
 	for _, l := range links {
-		if c.defects.Homeless && (c.dead[l.From] || c.dead[l.To]) {
+		if c.defects.ProbeOmitsDead && (c.dead[l.From] || c.dead[l.To]) {
 			continue
 		}
 		arrived[l] = len(c.dropCounters(l)) == 0
@@ -297,7 +297,7 @@ func (c *Cluster) Pause(_ context.Context, n harness.NodeID) error {
 		return fmt.Errorf("fake: pause %s: there is no such node", n)
 	case c.dead[n]:
 		return fmt.Errorf("fake: pause %s: it is dead", n)
-	case c.defects.PauseIdle:
+	case c.defects.PauseNoop:
 	case c.defects.PauseAll:
 		for _, n := range c.nodes {
 			c.paused[n] = true
@@ -312,7 +312,7 @@ func (c *Cluster) Pause(_ context.Context, n harness.NodeID) error {
 func (c *Cluster) Resume(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.defects.ResumeIdle {
+	if !c.defects.ResumeNoop {
 		c.paused[n] = false
 	}
 	return nil
@@ -335,7 +335,7 @@ func (c *Cluster) Kill(_ context.Context, n harness.NodeID) error {
 		return ErrStopped
 	case !c.hasNode(n):
 		return fmt.Errorf("fake: kill %s: there is no such node", n)
-	case c.defects.KillIdle:
+	case c.defects.KillNoop:
 		return nil
 	case c.defects.KillAll:
 		for _, n := range c.nodes {
@@ -367,7 +367,7 @@ func (c *Cluster) Restart(_ context.Context, n harness.NodeID) error {
 		c.defects.Restart--
 		return errors.New("fake: restart refused")
 	}
-	if !c.defects.RestartIdle {
+	if !c.defects.RestartNoop {
 		delete(c.dead, n)
 	}
 	return nil

@@ -26,7 +26,7 @@ func TestClusterConformance(t *testing.T) {
 					c.Send(l.From, l.To)
 				}
 				for _, n := range c.Nodes() {
-					c.Use(n)
+					c.WriteToDisk(n)
 				}
 				time.Sleep(100 * time.Millisecond) // virtual time
 			}

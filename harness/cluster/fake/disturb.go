@@ -35,8 +35,8 @@ func (f activeFaults) isEmpty() bool {
 	return len(f.shaped) == 0 && len(f.skews) == 0 && len(f.disks) == 0
 }
 
-// Use simulates one write to a node's disk. An active disk fault counts it.
-func (c *Cluster) Use(n harness.NodeID) {
+// WriteToDisk simulates one write to a node's disk. An active disk fault counts it.
+func (c *Cluster) WriteToDisk(n harness.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if hit := c.disks[n]; hit != nil && !c.dead[n] {
@@ -58,7 +58,7 @@ func (c *Cluster) Shape(_ context.Context, fault string, links []harness.Link, s
 	if err := errors.Join(c.checkLinksExist(links), s.Valid()); err != nil {
 		return fmt.Errorf("fake: shape for %s: %w", fault, err)
 	}
-	if c.defects.ShapeIdle {
+	if c.defects.ShapeNoop {
 		return nil
 	}
 	if c.defects.ShapeLeaks {
@@ -76,7 +76,7 @@ func (c *Cluster) Shape(_ context.Context, fault string, links []harness.Link, s
 func (c *Cluster) Unshape(_ context.Context, fault string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.defects.UnshapeIdle {
+	if !c.defects.UnshapeNoop {
 		delete(c.shaped, fault)
 	}
 	return nil
@@ -102,7 +102,7 @@ func (c *Cluster) Skew(_ context.Context, n harness.NodeID, s harness.Skew) erro
 		return ErrStopped
 	case s != harness.Skew{} && s.Valid() != nil:
 		return fmt.Errorf("fake: skew %s: %w", n, s.Valid())
-	case c.defects.SkewIdle:
+	case c.defects.SkewNoop:
 	case s == harness.Skew{}:
 		delete(c.skews, n)
 	default:
@@ -131,8 +131,8 @@ func (c *Cluster) DiskFaults() []string {
 	return []string{harness.DiskSlow, harness.DiskFull, harness.DiskRotten, harness.DiskRotting}
 }
 
-// Disturb implements [harness.DiskFaulter].
-func (c *Cluster) Disturb(_ context.Context, n harness.NodeID, f harness.DiskFault) error {
+// InjectDiskFault implements [harness.DiskFaulter].
+func (c *Cluster) InjectDiskFault(_ context.Context, n harness.NodeID, f harness.DiskFault) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -153,18 +153,18 @@ func (c *Cluster) Disturb(_ context.Context, n harness.NodeID, f harness.DiskFau
 	return nil
 }
 
-// Undisturb implements [harness.DiskFaulter].
-func (c *Cluster) Undisturb(_ context.Context, n harness.NodeID) error {
+// HealDiskFault implements [harness.DiskFaulter].
+func (c *Cluster) HealDiskFault(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.defects.UndisturbIdle {
+	if !c.defects.UndisturbNoop {
 		delete(c.disks, n)
 	}
 	return nil
 }
 
-// Disturbed implements [harness.DiskFaulter].
-func (c *Cluster) Disturbed(_ context.Context, n harness.NodeID) (uint64, error) {
+// DiskFaultHits implements [harness.DiskFaulter].
+func (c *Cluster) DiskFaultHits(_ context.Context, n harness.NodeID) (uint64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if hit := c.disks[n]; hit != nil {

@@ -14,11 +14,11 @@ import (
 // A Store is a fake target for a [Cluster]. It supports membership changes, but stores no data.
 // Its exported fields simulate ways in which a real store can fail; set them before use.
 type Store struct {
-	Idle    bool             // it accepts changes, but never applies them
-	Deaf    []harness.NodeID // nodes that never learn of a change
-	Endless bool             // data transfers never finish
-	Refuse  int              // this many changes are rejected first
-	Moves   time.Duration    // how long the data transfer after a change takes
+	IgnoresChanges bool             // it accepts changes, but never applies them
+	StaleNodes     []harness.NodeID // nodes that never learn of a change
+	TransfersHang  bool             // data transfers never finish
+	Refuse         int              // this many changes are rejected first
+	Moves          time.Duration    // how long the data transfer after a change takes
 
 	mu         sync.Mutex
 	members    []harness.NodeID                    // sorted; nil means the cluster's initial nodes
@@ -108,7 +108,7 @@ func (s *Store) changeMembers(ctx context.Context, c harness.Cluster, out, in ha
 		s.Refuse--
 		return errors.New("fake: no node that could be asked")
 	}
-	if out == in && !s.Idle {
+	if out == in && !s.IgnoresChanges {
 		s.replacements[in]++
 		s.changed = time.Now()
 	}
@@ -121,11 +121,11 @@ func (s *Store) changeMembers(ctx context.Context, c harness.Cluster, out, in ha
 	}
 
 	slices.Sort(next)
-	if s.Idle || slices.Equal(next, s.members) {
+	if s.IgnoresChanges || slices.Equal(next, s.members) {
 		return nil
 	}
 
-	for _, n := range s.Deaf {
+	for _, n := range s.StaleNodes {
 		if s.staleViews[n] == nil {
 			s.staleViews[n] = s.members
 		}
@@ -151,14 +151,14 @@ func (s *Store) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (
 	defer s.mu.Unlock()
 
 	s.init(c)
-	v := harness.MemberView{Members: s.members, Settled: !s.Endless &&
+	v := harness.MemberView{Members: s.members, Settled: !s.TransfersHang &&
 		(s.changed.IsZero() || time.Since(s.changed) >= s.Moves)}
 	if old := s.staleViews[n]; old != nil {
 		v.Members = old
 	}
 
 	for _, m := range v.Members {
-		v.Nodes = append(v.Nodes, harness.Life(m, s.replacements[m]))
+		v.Nodes = append(v.Nodes, harness.NodeAfterWipes(m, s.replacements[m]))
 	}
 	return v, ctx.Err()
 }

@@ -40,7 +40,7 @@ func (c *baseCluster) createClientPod(ctx context.Context, name string) error {
 	if run.Name == "" {
 		return err
 	}
-	if !docker.Ownerless(other.Annotations) {
+	if !docker.IsOrphaned(other.Annotations) {
 		return fmt.Errorf("the run %s is attached already: wait until it ends, "+
 			"or end it and run 'cartwheel clean --k8s'", run.Name)
 	}

@@ -24,7 +24,7 @@ type Options struct {
 	Logger  *slog.Logger
 }
 
-// A baseCluster is what [Own] and [Attached] have in common.
+// A baseCluster is what [ReferenceCluster] and [Attached] have in common.
 type baseCluster struct {
 	*inject.Network // nil before Start
 	opts            Options
@@ -127,7 +127,7 @@ func (c *baseCluster) forEachNode(ctx context.Context, what string, do func(*nod
 // installFilterRules installs the packet filter rules on all nodes.
 func (c *baseCluster) installFilterRules(ctx context.Context, port, adminPort int) (err error) {
 	o := inject.NetworkOptions{
-		Port: port, AdminPort: adminPort, Knock: c.clients.sendConnectProbe, Logger: c.opts.Logger,
+		Port: port, AdminPort: adminPort, ProbeConnection: c.clients.sendConnectProbe, Logger: c.opts.Logger,
 	}
 	if o.Clients, err = c.opts.awaitPodRunning(ctx, c.clients.pod); err != nil {
 		return err

@@ -1,9 +1,9 @@
 // Package k8s injects faults into Kubernetes pods. It needs only the API server: no pod has to be
 // reachable from here, and no pod gets a token.
 //
-// An [Own] cluster is a StatefulSet that we create. Each pod acts as a machine in which the store
-// is started, killed and restarted, so a node keeps its address and its disk, as in package
-// docker.
+// An [ReferenceCluster] cluster is a StatefulSet that we create. Each pod acts as a machine in
+// which the store is started, killed and restarted, so a node keeps its address and its disk, as in
+// package docker.
 //
 // An [Attached] cluster is a third-party StatefulSet. A helper pod on each of its machines enters
 // the pods' network namespaces and signals their processes. The helper undoes its faults when it

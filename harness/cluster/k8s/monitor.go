@@ -19,7 +19,7 @@ import (
 )
 
 // Monitor is for the runner. It returns how to observe the nodes for crashes.
-func (c *Own) Monitor() monitor.Sources {
+func (c *ReferenceCluster) Monitor() monitor.Sources {
 	return monitor.Sources{
 		Stamped:      c.copyTimestampedLogs,
 		File:         c.readFile,
@@ -105,7 +105,7 @@ func (c *baseCluster) readFile(ctx context.Context, id harness.NodeID, path stri
 	})
 }
 
-func (c *Own) archiveData(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
+func (c *ReferenceCluster) archiveData(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
 	if c.Pause(ctx, id) == nil { // so that its files fit together; it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), id)) }()
 	}

@@ -12,8 +12,8 @@ import (
 // A Right is one rule of an RBAC role.
 type Right struct {
 	kube.Resource
-	Verbs []string
-	Only  string // the only fault that needs it; empty: every run does
+	Verbs        []string
+	OnlyForFault string // the only fault that needs it; empty: every run does
 }
 
 // Rights lists the permissions that the user needs for an attached or an own cluster. Our pods
@@ -38,8 +38,8 @@ func Rights(attached bool) []Right {
 func Role(name, namespace string, rights []Right) string {
 	rules := map[bool]string{} // by whether they are global
 	for _, r := range rights {
-		if r.Only != "" {
-			rules[r.Global] += "  # only for " + r.Only + "\n"
+		if r.OnlyForFault != "" {
+			rules[r.Global] += "  # only for " + r.OnlyForFault + "\n"
 		}
 		rules[r.Global] += fmt.Sprintf("  - {apiGroups: [%q], resources: [%s], verbs: [%s]}\n",
 			r.Group, r.Name, strings.Join(r.Verbs, ", "))
@@ -53,8 +53,8 @@ func Role(name, namespace string, rights []Right) string {
 	return text
 }
 
-// Lacks returns the verbs of the right that the client's user does not have.
-func (r Right) Lacks(ctx context.Context, c *kube.Client) (verbs []string, err error) {
+// MissingVerbs returns the verbs of the right that the client's user does not have.
+func (r Right) MissingVerbs(ctx context.Context, c *kube.Client) (verbs []string, err error) {
 	reviews := kube.Resource{Group: "authorization.k8s.io", Name: "selfsubjectaccessreviews", Global: true}
 	resource, sub, _ := strings.Cut(r.Name, "/")
 	for _, verb := range r.Verbs {
@@ -74,13 +74,13 @@ func (r Right) Lacks(ctx context.Context, c *kube.Client) (verbs []string, err e
 	return verbs, nil
 }
 
-// Admits returns an error if the namespace would reject the pods that inject faults.
-func Admits(ctx context.Context, c *kube.Client, attached bool) error {
+// CheckPodAdmission returns an error if the namespace would reject the pods that inject faults.
+func CheckPodAdmission(ctx context.Context, c *kube.Client, attached bool) error {
 	const name = "cartwheel-dry-run"
 	o := Options{Run: kube.Run{Name: name}, Tools: kube.Image{Name: name}}
 	pod := New(o, docker.Options{ClockFile: "/clock/skew"}, o.Tools).podManifest(name)
 	if attached {
 		pod = o.helperPod(name, "")
 	}
-	return c.Try(ctx, kube.Pods, pod)
+	return c.DryRunCreate(ctx, kube.Pods, pod)
 }

@@ -68,7 +68,8 @@ seeded in the store.`,
 			}
 
 			r.results = newResultsPath(results, "anomalies")
-			if err := launch.Check(c.Context(), launch.Job{Test: engine.Test{Cluster: "sim", Time: r.time}}); err != nil {
+			test := engine.Test{Cluster: "sim", Time: r.time}
+			if err := launch.Check(c.Context(), launch.Job{Test: test}); err != nil {
 				return err
 			}
 
@@ -149,7 +150,7 @@ func (r *scenarioRunner) runScenario(
 	if err != nil {
 		return o, fmt.Errorf("%s, seed %d: %w", s.ID, seed, err)
 	}
-	if o = (scenarioOutcome{s.Judge(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
+	if o = (scenarioOutcome{s.Compare(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
 		err = os.RemoveAll(j.Results) // the folder of a run can have tens of megabytes
 	}
 	return o, err

@@ -18,14 +18,13 @@ func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 	f.StringVar(&b.Overlay, overlay.Name, "", overlay.Usage)
 }
 
-const (
-	mutantUsage = "build the store with this seeded bug, such as M48; harness/search/mutation/catalogue/README.md lists them"
-)
+const mutantUsage = "build the store with this seeded bug, such as M48; " +
+	"harness/search/mutation/catalogue/README.md lists them"
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
 func addBuiltBugFlags(f *pflag.FlagSet, j *launch.Job) {
 	f.StringVar(&j.Mutant, "planted", "", "the seeded bug that this binary was built with")
-	f.BoolVar(&j.Built, "built", false, "this binary was built with the overlay")
+	f.BoolVar(&j.BuiltWithOverlay, "built", false, "this binary was built with the overlay")
 	_ = f.MarkHidden("planted") // cannot fail: the flags exist
 	_ = f.MarkHidden("built")
 }

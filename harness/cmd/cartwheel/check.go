@@ -153,7 +153,7 @@ func checkStoredRun(
 // quorumWorkloadFunc returns a function that finds a stored run's workload under a quorum model.
 func quorumWorkloadFunc(workload string, quorum harness.ConsistencyModel) func(harness.Plan) (harness.Workload, error) {
 	return func(p harness.Plan) (harness.Workload, error) {
-		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
+		siblings := p.Terms.Model.Base() == harness.SiblingsKept
 		if siblings && quorum == harness.Quorum {
 			quorum = harness.QuorumSiblings
 		}
@@ -161,7 +161,7 @@ func quorumWorkloadFunc(workload string, quorum harness.ConsistencyModel) func(h
 			return harness.Workload{}, fmt.Errorf("%w: --promises %s needs --model, or the run of a "+
 				"third-party store that treats siblings alike", errUsage, quorum)
 		}
-		p.Terms.Promise = quorum
+		p.Terms.Model = quorum
 		return thirdparty.Store{}.WorkloadForStoredRun(cmp.Or(workload, p.Workload), p)
 	}
 }

@@ -26,7 +26,7 @@ If a run on Kubernetes was killed on this machine, it also cleans the current co
 			if kubernetes {
 				return a.cleanKubernetes(c.Context(), all)
 			}
-			if killed, _ := kube.Killed(); killed {
+			if killed, _ := kube.HasAbandonedRuns(); killed {
 				defer func() { err = errors.Join(err, a.cleanKubernetes(c.Context(), false)) }()
 			}
 

@@ -91,7 +91,7 @@ the address of the store.`,
 					j.Settings = append(j.Settings, strings.Split(list, ",")...)
 				}
 				if c.Flags().Changed("startup") {
-					j.Pace.Startup = startup
+					j.TimeLimits.Startup = startup
 				}
 				return a.startStoreAndCheckClient(c.Context(), j, known)
 			}
@@ -116,7 +116,7 @@ the address of the store.`,
 			if err != nil {
 				err = fmt.Errorf("%w: %w", errUsage, err)
 			} else {
-				o.Greeting = startup
+				o.GreetingTimeout = startup
 				err = a.checkClient(c.Context(), o, h, claims, known)
 			}
 			return secret.Error(err, secrets.Mask)

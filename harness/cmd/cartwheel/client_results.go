@@ -26,11 +26,11 @@ type rulePrinter struct {
 // ruleTitleOverrides rewords the rules whose names are exported constants, which must keep their
 // values.
 var ruleTitleOverrides = map[string]string{
-	bridge.Greets: "answers the first line of its input before it connects to the store",
-	bridge.Names:  `lists valid function names in "can"`,
-	bridge.Words:  "uses only the fields and outcomes of the protocol in its answers",
-	bridge.Stays:  "keeps running until its input ends",
-	bridge.Ends:   "exits when its input ends",
+	bridge.RuleGreetsFirst:    "answers the first line of its input before it connects to the store",
+	bridge.RuleKnownFunctions: `lists valid function names in "can"`,
+	bridge.RuleResponseFormat: "uses only the fields and outcomes of the protocol in its answers",
+	bridge.RuleRunsUntilEOF:   "keeps running until its input ends",
+	bridge.RuleExitsAtEOF:     "exits when its input ends",
 }
 
 func (p *rulePrinter) printResult(r rules.Result) {

@@ -35,7 +35,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				return a.printRoleAndAccessChecks(c.Context(), at)
 			}
 
-			r := docker.Examine(c.Context(), "")
+			r := docker.CheckEngine(c.Context(), "")
 			var b strings.Builder
 			for _, check := range r.Checks {
 				fmt.Fprintf(&b, "%-8s %-16s %s\n", check.Level, check.Name, indentContinuation(check.Detail))

@@ -43,7 +43,7 @@ func TestIssueHasWhatAMaintainerNeeds(t *testing.T) {
 			Suite: "register-shrunk", Target: "etcd", Schedule: []harness.Fault{pause},
 			Repeat: "bin/cartwheel shrink --budget 0s results/1",
 			Terms: harness.Terms{
-				Promise: harness.Linearizable, Says: "linearizability for registers",
+				Model: harness.Linearizable, Guarantee: "linearizability for registers",
 				Version: "3.4.23", Settings: map[string]string{"reads": "serializable"},
 			},
 		},
@@ -75,7 +75,7 @@ func TestIssueShowsNoSecretAndNoMarkup(t *testing.T) {
 			Target: hostile, Workload: hostile,
 			Repeat: "cartwheel test --set password=hunter2 --client '" + client + "'",
 			Terms: harness.Terms{
-				Promise: harness.Linearizable, Version: "@someone",
+				Model: harness.Linearizable, Version: "@someone",
 				Where:    harness.Where{Client: client},
 				Settings: map[string]string{"password": "hunter2", "name": hostile},
 			},

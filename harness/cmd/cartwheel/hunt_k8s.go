@@ -23,7 +23,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 
 	client, err := kube.Connect(h.kube)
 	if err == nil {
-		_, err = client.Way()
+		_, err = client.ImageLoadCommand()
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
@@ -48,13 +48,13 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	cores := max(h.Workers, 1)
 	run := func(ctx context.Context, numbers []int, keep func([]byte) error) error {
 		return job.Run(ctx, client, job.Options{
-			Name:   "cartwheel-" + plan.Name(image.Name+host+home),
-			Image:  image,
-			Count:  len(numbers),
-			AtOnce: h.pods,
-			Cores:  cores,
-			Keep:   keep,
-			Say:    a.progressf,
+			Name:        "cartwheel-" + plan.Name(image.Name+host+home),
+			Image:       image,
+			Count:       len(numbers),
+			Parallelism: h.pods,
+			Cores:       cores,
+			Keep:        keep,
+			Printf:      a.progressf,
 			Args: append([]string{
 				"hunt", "--pod-of=" + hunt.FormatRanges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.SeedTimeLimit),

@@ -39,22 +39,22 @@ func (a *app) printRoleAndAccessChecks(ctx context.Context, at attachFlags) erro
 	}
 
 	for _, r := range rights {
-		lacks, err := r.Lacks(ctx, c)
+		lacks, err := r.MissingVerbs(ctx, c)
 		switch verbs := strings.Join(lacks, ", "); {
 		case err != nil:
 			return err
 		case verbs == "":
 			found("rights on "+r.Name, nil)
-		case r.Only != "":
-			a.print("# limited  rights on %s: no %s without %s", r.Name, r.Only, verbs)
+		case r.OnlyForFault != "":
+			a.print("# limited  rights on %s: no %s without %s", r.Name, r.OnlyForFault, verbs)
 		default:
 			found("rights on "+r.Name, errors.New(verbs))
 		}
 	}
 
-	found("admission of pods that inject faults", k8s.Admits(ctx, c, set != ""))
+	found("admission of pods that inject faults", k8s.CheckPodAdmission(ctx, c, set != ""))
 	found("a Docker Engine to build images", docker.Reachable(ctx))
-	_, err = c.Way()
+	_, err = c.ImageLoadCommand()
 	found("a way to load images", err)
 	if set == "" {
 		return accessErr
@@ -80,7 +80,7 @@ func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
 	if err != nil {
 		return err
 	}
-	_, forget := kube.Killed()
+	_, forget := kube.HasAbandonedRuns()
 	n, err := c.Clean(ctx, all)
 	if err != nil {
 		return fmt.Errorf("clean the context %q: %w", c.Context, err)

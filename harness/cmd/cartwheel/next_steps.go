@@ -29,7 +29,7 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 		a.progressf("next: remove the cause, and run the test again; docs/guides/UNKNOWN.md has further advice")
 		return
 	}
-	if res.Plan.World == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
+	if res.Plan.Backend == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
 		return // the stored test lacks the flags that reach the cluster
 	}
 

@@ -39,7 +39,7 @@ func (a *app) paperCommand() *cobra.Command {
 			dir := newResultsPath(results, "paper")
 			for _, f := range wanted {
 				a.progressf("%s ...", f.Name)
-				r, err := f.Play(c.Context(), o)
+				r, err := f.Run(c.Context(), o)
 				if err != nil {
 					return err
 				}

@@ -25,7 +25,7 @@ func (a *app) inPodCommand() *cobra.Command {
 				<-c.Context().Done()
 				return nil
 			case args[0] == "play":
-				return remote.Play(c.Context(), struct {
+				return remote.RunInPod(c.Context(), struct {
 					io.Reader
 					io.WriteCloser
 				}{os.Stdin, os.Stdout})

@@ -66,11 +66,11 @@ func (a *app) printFailureRate(verdicts []harness.Verdict, planned int) {
 	}
 
 	known, failed, failureWord := len(verdicts)-counts[harness.Unknown], counts[harness.Invalid], "invalid"
-	if plan.MustFind() {
+	if plan.ExpectsViolation() {
 		failureWord = "failed as expected"
 	}
 
-	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
+	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.VerdictText(a.verdict)),
 		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord)
 	if known >= label.ConfidenceRunsMin {
 		lo, hi := confidence.Interval(failed, known)

@@ -111,7 +111,7 @@ func parseSeed(arg string) (uint64, bool) {
 func replaysInSimulation(dir, cluster string) bool {
 	if cluster == "" {
 		stored, _ := runner.Stored(dir) // errors are reported when the run is replayed
-		cluster = stored.Plan.World
+		cluster = stored.Plan.Backend
 	}
 	return launch.Simulated(cluster)
 }
@@ -127,7 +127,7 @@ func (a *app) replayFolder(ctx context.Context, r replay.Options) error {
 	}
 
 	a.print("stored: %s, seed %d, on the %s cluster",
-		strings.ToUpper(out.Stored.Word(out.Verdict)), out.Stored.Seed, out.Stored.World)
+		strings.ToUpper(out.Stored.VerdictText(out.Verdict)), out.Stored.Seed, out.Stored.Backend)
 	switch {
 	case out.Exact() || out.Inexact != "" && out.Difference == "":
 		a.print("EQUAL: the history is the same byte for byte, %d lines", out.Lines)

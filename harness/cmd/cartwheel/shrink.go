@@ -116,8 +116,9 @@ func (a *app) shrinkRun(ctx context.Context, s replay.ShrinkOptions) error {
 
 	end := "the time is up: a larger --budget may shrink it further"
 	switch {
-	case out.Outcome.Minimal && out.Chances > 0:
-		end = fmt.Sprintf("no single part can be removed, tried %s each", story.Count(out.Chances, "time", "times"))
+	case out.Outcome.Minimal && out.RunsPerCandidate > 0:
+		end = fmt.Sprintf("no single part can be removed, tried %s each",
+			story.Count(out.RunsPerCandidate, "time", "times"))
 	case out.Outcome.Minimal:
 		end = "no single part can be removed"
 	case ctx.Err() != nil:

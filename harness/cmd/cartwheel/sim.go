@@ -89,7 +89,7 @@ func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *h
 	}
 
 	for _, g := range r.Groups {
-		if !g.Judged() {
+		if !g.HasVerdict() {
 			continue
 		}
 		j := s.JobForSeed(g.First.Seed)

@@ -32,7 +32,7 @@ func (a *app) addSearchFlags(c *cobra.Command, s *search.Search, commands option
 	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
 	f.BoolVar(&s.UnknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
 	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every simulated seed")
-	f.String("cluster", sim.World,
+	f.String("cluster", sim.Backend,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
 	f.Lookup("cluster").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	addBugFlags(f, &s.Bug)
@@ -71,7 +71,7 @@ func (a *app) prepareSearch(c *cobra.Command, s *search.Search) error {
 		return fmt.Errorf("%w: %w", errUsage, flagNeedsRealNodesError("--cluster "+cluster))
 	}
 
-	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
+	s.GRPC, s.Ties = s.GRPC || cluster == sim.BackendGRPC, s.Ties || cluster == sim.BackendTies
 	s.WorkerFlags = simSettingsArgs(f)
 	s.Progressf, s.Print, s.ReportMetric = a.progressf, a.print, a.printMeasurement
 	return s.Check(c.Context(), s.First)

@@ -82,7 +82,7 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 				if !launch.Simulated(j.Cluster) {
 					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway", errUsage, j.Cluster)
 				}
-				j.Cluster = sim.WorldGRPC
+				j.Cluster = sim.BackendGRPC
 			}
 
 			a.noteUnusedTargetFile(c)
@@ -95,7 +95,7 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 				return a.repeatTest(c, j, count, verbose)
 			case mutant != "":
 				return a.testMutant(c, j, mutant, verbose)
-			case j.Overlay != "" && launch.Simulated(j.Cluster) && !j.Built:
+			case j.Overlay != "" && launch.Simulated(j.Cluster) && !j.BuiltWithOverlay:
 				return a.testMutantInSimulation(c.Context(), j, program.Bug{Overlay: j.Overlay}, verbose)
 			}
 

@@ -70,7 +70,7 @@ func RunAndSpotCheckBatches(t testing.TB, o runner.Options) (harness.Result, err
 		spilled := Spill(t, lines, o.Batches.BatchLines)
 		for _, c := range o.Workload.Checkers {
 			if needsPlan, ok := c.(harness.PlanAware); ok {
-				c = needsPlan.Brief(whole.Plan)
+				c = needsPlan.WithPlan(whole.Plan)
 			}
 			ExpectSameWhenSpilled(t, c, lines, spilled)
 		}

@@ -125,8 +125,8 @@ func (b Tab) Await(condition string) {
 	}
 }
 
-// ExpectIntactPage unfolds the page. Nothing may be cut off, and no markup of a store may have become
-// an element. Commands and traces of messages may scroll sideways.
+// ExpectIntactPage unfolds the page. Nothing may be cut off, and no markup of a store may have
+// become an element. Commands and traces of messages may scroll sideways.
 func (b Tab) ExpectIntactPage() {
 	b.t.Helper()
 	b.Run(`document.querySelectorAll("details").forEach(d => d.open = true)`)

@@ -35,7 +35,7 @@ func TestClaimsKeepTheirMeaning(t *testing.T) {
 				t.Fatal(err)
 			}
 			r := c.Replication
-			got := fmt.Sprintln(c.Model, r.N, r.W, r.Sloppy, r.Converges, c.Listings.Promise,
+			got := fmt.Sprintln(c.Model, r.N, r.W, r.Sloppy, r.Converges, c.Listings.Model,
 				c.Listings.Ordered, c.TTLGranularity, known.Failures, known.Faults)
 			if got != want {
 				t.Errorf("w=%s: got %q, want %q", w, got, want)

@@ -33,7 +33,8 @@ var documentedNames = map[string][]string{
 
 const publicNamesFile = "testdata/public.txt"
 
-const publicNamesHeader = `# The public Go names: those that the user manual shows, and all that a program reaches from them.
+const publicNamesHeader = "" +
+	`# The public Go names: those that the user manual shows, and all that a program reaches from them.
 # "make golden" generates this file. A line that is removed or changed breaks users, and so does a
 # new method of an interface: see docs/COMPATIBILITY.md.
 #

@@ -74,7 +74,8 @@ func checkRelativeLinks(t *testing.T) {
 func TestDocsThatCodeNamesExist(t *testing.T) {
 	for _, name := range filesEndingIn(t, ".go", ".sh", ".py", ".yml", ".yaml", ".html", ".txt",
 		".proto", ".md", "Makefile", "Dockerfile") {
-		text := strings.ReplaceAll(readText(t, name), bridge.Words, "") // a released id that is never printed
+		// a released id that is never printed
+		text := strings.ReplaceAll(readText(t, name), bridge.RuleResponseFormat, "")
 		for _, m := range docsPath.FindAllStringSubmatch(text, -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")
 			if err := checkLink(t, file, anchor); err != nil {

@@ -130,7 +130,7 @@ race)
 	exit $status
 	;;
 golden)
-	packages=$(grep -rlE --include='*_test.go' '"rewrite"|cockroachdb/datadriven"' \
+	packages=$(grep -rlE --include='*_test.go' 'flag.Bool\("rewrite"|cockroachdb/datadriven"' \
 		./store ./harness ./nemesis ./workloads ./internal | sed 's,/[^/]*$,,' | sort -u)
 	go test $packages -run 'Script|Golden' -rewrite
 	;;

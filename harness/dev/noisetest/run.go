@@ -94,9 +94,9 @@ func expectSameCheck(t testing.TB, res harness.Result, w harness.Workload, lines
 // A noisyChecker replaces the sentences of a checker with noise.
 type noisyChecker struct{ harness.Checker }
 
-func (c noisyChecker) Brief(p harness.Plan) harness.Checker {
+func (c noisyChecker) WithPlan(p harness.Plan) harness.Checker {
 	if inner, ok := c.Checker.(harness.PlanAware); ok {
-		return noisyChecker{inner.Brief(p)}
+		return noisyChecker{inner.WithPlan(p)}
 	}
 	return c
 }

@@ -22,7 +22,8 @@ import (
 func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 	bugs := []checkertest.Bug{
 		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
-		checkertest.Forgets, checkertest.BlindReplace, checkertest.NoAntiEntropy, checkertest.Reaps,
+		checkertest.DropsWrites, checkertest.BlindReplace, checkertest.NoAntiEntropy,
+		checkertest.CollectsTombstonesEarly,
 	}
 	var events []harness.Event
 	for _, w := range reference.Workloads() {
@@ -41,7 +42,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			}
 			claims := checker.Claims{
 				Mode: checker.Modes[random.IntN(len(checker.Modes))], Sessions: random.IntN(2) == 0,
-				Collects: random.IntN(2) == 0, ThroughNodes: random.IntN(2) == 0,
+				CollectsTombstones: random.IntN(2) == 0, ThroughNodes: random.IntN(2) == 0,
 			}
 
 			spilled := batchtest.Spill(t, lines, 1)
@@ -49,8 +50,9 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 				c, _ := checker.Named(name)
 				verdicts[batchtest.ExpectSameWhenSpilled(t, checker.Under(claims, c)[0], lines, spilled)]++
 			}
-			plan := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
-			batchtest.ExpectSameWhenSpilled(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
+			plan := harness.Plan{Backend: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
+			batchtest.ExpectSameWhenSpilled(t, checker.Availability().(harness.PlanAware).WithPlan(plan), lines,
+				spilled)
 
 			batchtest.ExpectSameEventCounts(t, events, lines, spilled)
 		})
@@ -70,7 +72,7 @@ func (lineCounter) Check(_ context.Context, h []harness.Op) harness.Finding {
 
 func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 	lines := randomLines(1, 500)
-	c := checker.Among("own", func(string) bool { return true }, lineCounter{register.Register()})
+	c := checker.ForKeys("own", func(string) bool { return true }, lineCounter{register.Register()})
 	if !batch.NeedsWholeHistory(t.Context(), c) {
 		t.Error("NeedsWholeHistory: got false, want true")
 	}
@@ -88,7 +90,7 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 func partsNeedingAll(t *testing.T, w harness.Workload) (names []string) {
 	for _, c := range slices.Concat(w.Checkers, w.IfCollected, []harness.Checker{property.ReplicasChecker(w.Terms)}) {
 		if needsPlan, ok := c.(harness.PlanAware); ok {
-			c = needsPlan.Brief(harness.Plan{Terms: w.Terms})
+			c = needsPlan.WithPlan(harness.Plan{Terms: w.Terms})
 		}
 		if batch.NeedsWholeHistory(t.Context(), c) {
 			names = append(names, c.Name())
@@ -100,7 +102,7 @@ func partsNeedingAll(t *testing.T, w harness.Workload) (names []string) {
 			names = append(names, e.Name)
 		}
 	}
-	if w.Unsettled != nil && !w.UnsettledPerKey {
+	if w.UnconvergedKeys != nil && !w.UnconvergedPerKey {
 		names = append(names, "Unsettled")
 	}
 	return names
@@ -118,7 +120,7 @@ func TestNeedsAllIsFalseForWorkloadsWithoutTransactions(t *testing.T) {
 		"set": all, "counter": all, "list-append": plain, "ttl": all, "scan": all, "fields": plain,
 	} {
 		for _, model := range models {
-			terms := harness.Terms{Promise: model, Listings: harness.Listings{Rows: true}}
+			terms := harness.Terms{Model: model, Listings: harness.Listings{Rows: true}}
 			terms.Contexts = slices.Contains(siblings, model)
 			terms.Can = []string{
 				harness.Get, harness.Put, harness.Delete, harness.CAS, harness.Add, harness.Append,

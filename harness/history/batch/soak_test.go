@@ -40,12 +40,12 @@ func TestSoak(t *testing.T) {
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {
 		t.Run(workload, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runSoak(t, workload, harness.Terms{Promise: model}) })
+			synctest.Test(t, func(t *testing.T) { runSoak(t, workload, harness.Terms{Model: model}) })
 		})
 	}
 
 	t.Run("get-local", func(t *testing.T) {
-		terms := harness.Terms{Promise: harness.EventuallyOne}
+		terms := harness.Terms{Model: harness.EventuallyOne}
 		terms.Can, terms.Replication = []string{harness.GetLocal}, harness.Replication{N: 3, W: 2, Converges: true}
 		synctest.Test(t, func(t *testing.T) { runSoak(t, "register", terms) })
 	})
@@ -63,7 +63,7 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 		o.Time, o.Rate, o.Batches = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
 	}
 
-	terms.Availability, terms.Contexts = "majority", terms.Promise == harness.SiblingsKept
+	terms.Availability, terms.Contexts = "majority", terms.Model == harness.SiblingsKept
 	terms.Can = append(terms.Can, harness.Get, harness.Put, harness.Delete)
 	var err error
 	if o.Workload, err = kv.New(workload, terms); err != nil {

@@ -43,7 +43,7 @@ func SplitKey(key string) (name, row string) {
 // that field, and the latest whole row may win. A store that forbids stale reads must have seen the
 // row.
 func UpdatesRewriteCreated(t harness.Terms) bool {
-	return !t.MergesFields && !t.Promise.HasQuorum() && t.Promise != harness.Linearizable
+	return !t.MergesFields && !t.Model.HasQuorum() && t.Model != harness.Linearizable
 }
 
 // BareRowPrefix begins the names of the rows that are exceptions to [UpdatesRewriteCreated]. They

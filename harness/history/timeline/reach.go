@@ -30,7 +30,7 @@ func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 			r.applyPartition(f)
 		case f.Does(harness.FreezesNodes | harness.KillsNodes):
 			addToSet(r.down, f.Nodes)
-		case f.Does(harness.DisturbsDisk) && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
+		case f.Does(harness.ImpairsDisk) && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
 			addToSet(r.ReadOnly, f.Nodes)
 		case f.Does(harness.RunsTask):
 			if f.Does(harness.RefusesClients) { // a drained node still serves other nodes
@@ -74,8 +74,8 @@ func (r *Reach) isServing(n harness.NodeID) bool {
 	return !r.down[n] && r.areConnected(harness.Clients, n)
 }
 
-// Hears reports whether node a can get responses from node b.
-func (r *Reach) Hears(a, b harness.NodeID) bool {
+// CanReach reports whether node a can get responses from node b.
+func (r *Reach) CanReach(a, b harness.NodeID) bool {
 	return a == b || !r.down[a] && !r.down[b] && r.areConnected(a, b)
 }
 
@@ -83,10 +83,10 @@ func (r *Reach) areConnected(a, b harness.NodeID) bool {
 	return !r.cut[harness.Link{From: a, To: b}] && !r.cut[harness.Link{From: b, To: a}]
 }
 
-// HeardBy returns the nodes that n can get responses from, including n.
-func (r *Reach) HeardBy(n harness.NodeID) (out []harness.NodeID) {
+// ReachableFrom returns the nodes that n can get responses from, including n.
+func (r *Reach) ReachableFrom(n harness.NodeID) (out []harness.NodeID) {
 	for _, m := range r.nodes {
-		if r.Hears(n, m) {
+		if r.CanReach(n, m) {
 			out = append(out, m)
 		}
 	}
@@ -96,9 +96,9 @@ func (r *Reach) HeardBy(n harness.NodeID) (out []harness.NodeID) {
 // Isolated reports whether n and the nodes that it reaches form a fully connected group that
 // reaches no other node.
 func (r *Reach) Isolated(n harness.NodeID) bool {
-	among := r.HeardBy(n)
+	among := r.ReachableFrom(n)
 	return !slices.ContainsFunc(among, func(m harness.NodeID) bool {
-		return !slices.Equal(r.HeardBy(m), among)
+		return !slices.Equal(r.ReachableFrom(m), among)
 	})
 }
 
@@ -117,22 +117,22 @@ func (r *Reach) MustServe(n harness.NodeID, need int, write bool) bool {
 		return false
 	}
 	if !write {
-		return len(r.HeardBy(n)) >= need // a node that cannot write still serves reads
+		return len(r.ReachableFrom(n)) >= need // a node that cannot write still serves reads
 	}
 
-	coordinators := r.writableNodes(r.HeardBy(n))
+	coordinators := r.writableNodes(r.ReachableFrom(n))
 	return len(coordinators) > 0 && !slices.ContainsFunc(coordinators, func(d harness.NodeID) bool {
-		return len(r.writableNodes(r.HeardBy(d))) < need
+		return len(r.writableNodes(r.ReachableFrom(d))) < need
 	})
 }
 
 // MostOwners returns the maximum number of a key's owners that a request to node n can have
 // reached. Any node that n reaches may have coordinated the request.
 func (r *Reach) MostOwners(n harness.NodeID, owners []harness.NodeID) (most int) {
-	for _, d := range r.HeardBy(n) {
+	for _, d := range r.ReachableFrom(n) {
 		heard := 0
 		for _, o := range owners {
-			if r.Hears(d, o) {
+			if r.CanReach(d, o) {
 				heard++
 			}
 		}
@@ -158,5 +158,5 @@ func (r *Reach) OwnersMustServe(n harness.NodeID, owners []harness.NodeID, need 
 
 // reachableAmong returns those of the nodes that n can reach.
 func (r *Reach) reachableAmong(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
-	return slices.DeleteFunc(slices.Clone(nodes), func(o harness.NodeID) bool { return !r.Hears(n, o) })
+	return slices.DeleteFunc(slices.Clone(nodes), func(o harness.NodeID) bool { return !r.CanReach(n, o) })
 }

@@ -32,7 +32,7 @@ func countStoringNodes(r *Reach, d harness.NodeID, list []harness.NodeID) int {
 	spare := list[copiesOfAKey:]
 	for _, o := range list[:copiesOfAKey] {
 		for n := o; ; n, spare = spare[0], spare[1:] {
-			if r.Hears(d, n) && !r.ReadOnly[n] {
+			if r.CanReach(d, n) && !r.ReadOnly[n] {
 				stored[n] = true
 				break
 			}
@@ -50,7 +50,7 @@ func mustServe(r *Reach, n harness.NodeID, need int) bool {
 	for _, list := range permutations(r.nodes) {
 		var may []harness.NodeID
 		for _, d := range list {
-			if len(may) < copiesOfAKey && r.Hears(n, d) && !r.ReadOnly[d] {
+			if len(may) < copiesOfAKey && r.CanReach(n, d) && !r.ReadOnly[d] {
 				may = append(may, d)
 			}
 		}

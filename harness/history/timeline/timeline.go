@@ -47,7 +47,7 @@ func (t *Timeline) Unchanged(from, to, sinceFault time.Duration) bool {
 			return false
 		}
 		strikes := v.Begun <= to && from < v.From+sinceFault
-		heals := v.HeldTill <= to && (v.To == Forever || from < v.To+recoveryDetectionTime)
+		heals := v.LastConfirmedActive <= to && (v.To == Forever || from < v.To+recoveryDetectionTime)
 		return strikes || heals || v.outlastsHeal() && v.Begun <= to
 	})
 }
@@ -62,7 +62,7 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	var faults []harness.Fault
 	name, uncertain := "", false
 	for _, v := range t.Windows {
-		if !v.mayFailRequests() || v.From > from || to > v.HeldTill {
+		if !v.mayFailRequests() || v.From > from || to > v.LastConfirmedActive {
 			continue
 		}
 		f := v.Fault
@@ -107,10 +107,10 @@ func (t *Timeline) restartedDuringPause(pause Window, until time.Duration) (out 
 	})
 }
 
-// InForce describes the faults that were active at a time.
-func (t *Timeline) InForce(at time.Duration) (out []string) {
+// DescribeActiveFaults describes the faults that were active at a time.
+func (t *Timeline) DescribeActiveFaults(at time.Duration) (out []string) {
 	for _, v := range t.Windows {
-		if v.From <= at && at <= v.HeldTill {
+		if v.From <= at && at <= v.LastConfirmedActive {
 			out = append(out, v.String())
 		}
 	}

@@ -16,7 +16,7 @@ func TestStableExcludesTimeAroundChanges(t *testing.T) {
 	w := &Timeline{Windows: []Window{{Fault: harness.Fault{
 		Kind:  "pause",
 		Nodes: []harness.NodeID{"n1"},
-	}, Begun: 10 * s, From: 11 * s, HeldTill: 20 * s, To: 21 * s}}}
+	}, Begun: 10 * s, From: 11 * s, LastConfirmedActive: 20 * s, To: 21 * s}}}
 
 	for _, c := range []struct {
 		from, to time.Duration
@@ -49,11 +49,11 @@ func TestKillEndsPause(t *testing.T) {
 		Windows: []Window{
 			{
 				Fault: harness.Fault{ID: "f1", Kind: "pause", Nodes: nodes[:2]}, Begun: 10 * s,
-				From: 10 * s, HeldTill: 30 * s, To: 31 * s,
+				From: 10 * s, LastConfirmedActive: 30 * s, To: 31 * s,
 			},
 			{
 				Fault: harness.Fault{ID: "f2", Kind: "kill", Nodes: nodes[1:]}, Begun: 15 * s,
-				From: 16 * s, HeldTill: 20 * s, To: 21 * s,
+				From: 16 * s, LastConfirmedActive: 20 * s, To: 21 * s,
 			},
 		},
 	}

@@ -27,10 +27,10 @@ type Window struct {
 	Fault harness.Fault
 	Begun time.Duration // when the nemesis began to inject it
 	From  time.Duration // when it was fully active
-	// HeldTill is the last time at which the fault is known to have been fully active: when
-	// healing began, or a later probe that confirmed it.
-	HeldTill time.Duration
-	To       time.Duration // when it was healed
+	// LastConfirmedActive is the last time at which the fault is known to have been fully active:
+	// when healing began, or a later probe that confirmed it.
+	LastConfirmedActive time.Duration
+	To                  time.Duration // when it was healed
 
 	// when the nemesis began and finished its heal, or [Forever]
 	Healing, Healed time.Duration
@@ -60,7 +60,7 @@ func Attempts(h []harness.Op) (out []Window) {
 			at[op.Fault.ID] = len(out)
 			out = append(out, Window{
 				Fault: *op.Fault, Begun: op.Time,
-				HeldTill: Forever, To: Forever, Healing: Forever, Healed: Forever,
+				LastConfirmedActive: Forever, To: Forever, Healing: Forever, Healed: Forever,
 			})
 		}
 
@@ -73,11 +73,12 @@ func Attempts(h []harness.Op) (out []Window) {
 		switch {
 		case op.Action != Heal:
 		case op.Kind == harness.Invoke:
-			w.Healing, w.HeldTill = op.Time, op.Time
+			w.Healing, w.LastConfirmedActive = op.Time, op.Time
 		default:
 			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
 			if e != nil && e.Healed > 0 {
-				w.To, w.HeldTill, w.Impaired = e.Healed, max(w.HeldTill, lastConfirmedAt(*e)), e.Impaired
+				w.To, w.Impaired = e.Healed, e.Impaired
+				w.LastConfirmedActive = max(w.LastConfirmedActive, lastConfirmedAt(*e))
 			}
 		}
 	}

@@ -67,7 +67,7 @@ func anomalyFocus(an harness.Anomaly, h []harness.Op) (Focus, bool) {
 // handoff. That one is the easiest to follow.
 func fastestHandoffFocus(lines []Line) (best Focus, ok bool) {
 	for i, l := range lines {
-		if l.What != Hint || l.Kind != Request || l.Fate != Delivered || l.Time < 0 {
+		if l.What != Hint || l.Kind != Request || l.Outcome != Delivered || l.Time < 0 {
 			continue
 		}
 		start := hintedPutTime(lines[:i], l)
@@ -90,7 +90,7 @@ func fastestHandoffFocus(lines []Line) (best Focus, ok bool) {
 // isHandoffOf reports whether message l is the handoff of a hint: it goes from the node that holds
 // the hint to the owner, after the hint arrived, and has a version in common with it.
 func (l Line) isHandoffOf(hint Line) bool {
-	return l.What == HandOff && l.Kind == Request && l.Fate == Delivered && l.Key == hint.Key && l.From == hint.To &&
+	return l.What == HandOff && l.Kind == Request && l.Outcome == Delivered && l.Key == hint.Key && l.From == hint.To &&
 		l.To == hint.For && l.Time >= hint.Ended && slices.ContainsFunc(l.Versions, func(v harness.Sibling) bool {
 		return slices.ContainsFunc(hint.Versions, func(w harness.Sibling) bool { return v.Write == w.Write })
 	})
@@ -123,7 +123,7 @@ func Shorten(lines []Line, f Focus, linesMax int) []Line {
 
 	rank := func(l Line) int {
 		inside := l.Ended >= f.Start-focusMargin && l.Time <= f.Stop+focusMargin
-		quiet := l.What == Ping || l.What == Look
+		quiet := l.What == Ping || l.What == Inspect
 		switch {
 		case l.Event != Message:
 			return 0
@@ -164,5 +164,5 @@ func Shorten(lines []Line, f Focus, linesMax int) []Line {
 	if f.Why != "" {
 		detail += ": those kept are nearest to " + f.Why
 	}
-	return slices.Insert(kept, 0, Line{Event: Left, Time: kept[0].Time, Ended: kept[0].Time, Detail: detail})
+	return slices.Insert(kept, 0, Line{Event: Omitted, Time: kept[0].Time, Ended: kept[0].Time, Detail: detail})
 }

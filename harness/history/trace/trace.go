@@ -25,7 +25,7 @@ const File = "trace.jsonl"
 // LinesMax is how many lines a run's folder keeps at most.
 const LinesMax = 10_000
 
-// Values of Line.Event. All except Message and Left concern Line.Node or Line.Links.
+// Values of Line.Event. All except Message and Omitted concern Line.Node or Line.Links.
 const (
 	Message = "message"
 	Start   = "start" // a process begins to serve
@@ -33,25 +33,25 @@ const (
 	End     = "end"   // a process shuts down gracefully
 	Pause   = "pause"
 	Resume  = "resume"
-	Cut     = "cut" // links drop all packets from now on
-	Mend    = "mend"
-	// Disturb marks the start or end of a link, disk or clock fault; see Line.Detail.
-	Disturb = "disturb"
-	Left    = "left" // first line of a shortened trace: how many lines were left out
+	Block   = "cut" // links drop all packets from now on
+	Unblock = "mend"
+	// FaultChange marks the start or end of a link, disk or clock fault; see Line.Detail.
+	FaultChange = "disturb"
+	Omitted     = "left" // first line of a shortened trace: how many lines were left out
 )
 
 // Values of Line.What: the purpose of a message.
 const (
-	Client    = "client"       // between a client and its coordinator
-	Forward   = "forward"      // a put, to a node that may coordinate it
-	Replicate = "replicate"    // the versions of a put, to an owner of the key
-	Hint      = "hint"         // the versions of a put, to a fallback node
-	HandOff   = "hand-off"     // a hint, to the owner for which it was stored
-	Read      = "read"         // the versions that a replica has, for a get
-	Repair    = "read repair"  // the result of a get, to a stale owner
-	Entropy   = "anti-entropy" // digests of hash trees, and the keys that differ
-	Ping      = "ping"         // to find out whether a node is alive
-	Look      = "look"         // a query from the harness or an operator
+	Client      = "client"       // between a client and its coordinator
+	Forward     = "forward"      // a put, to a node that may coordinate it
+	Replicate   = "replicate"    // the versions of a put, to an owner of the key
+	Hint        = "hint"         // the versions of a put, to a fallback node
+	HandOff     = "hand-off"     // a hint, to the owner for which it was stored
+	Read        = "read"         // the versions that a replica has, for a get
+	Repair      = "read repair"  // the result of a get, to a stale owner
+	AntiEntropy = "anti-entropy" // digests of hash trees, and the keys that differ
+	Ping        = "ping"         // to find out whether a node is alive
+	Inspect     = "look"         // a query from the harness or an operator
 )
 
 // Kinds of messages.
@@ -90,7 +90,7 @@ type Line struct {
 	// Versions are the versions that the message contains.
 	Versions []harness.Sibling `json:"versions,omitempty"`
 	Error    string            `json:"error,omitempty"` // replies: why the call failed
-	Fate     string            `json:"fate,omitempty"`
+	Outcome  string            `json:"fate,omitempty"`
 	// Tries is the number of transmissions, if there was more than one.
 	Tries int    `json:"tries,omitempty"`
 	Call  string `json:"call,omitempty"` // the same for all messages of one call
@@ -103,7 +103,7 @@ type Line struct {
 
 // Arrived reports whether a message reached its receiver.
 func (l Line) Arrived() bool {
-	return l.Fate == Delivered || l.Fate == Ignored || l.Fate == Refused
+	return l.Outcome == Delivered || l.Outcome == Ignored || l.Outcome == Refused
 }
 
 // Sort sorts lines by time. The order of lines with the same time depends only on their contents.

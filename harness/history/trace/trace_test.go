@@ -19,7 +19,7 @@ const ms = time.Millisecond
 func message(what, key string, from, to harness.NodeID, sent, ended time.Duration) Line {
 	return Line{
 		Event: Message, Kind: Request, What: what, Key: key, From: from, To: to, Time: sent,
-		Ended: ended, Fate: Delivered,
+		Ended: ended, Outcome: Delivered,
 	}
 }
 
@@ -27,12 +27,12 @@ func TestWriteAndLoadRoundTrip(t *testing.T) {
 	dir := t.TempDir()
 	want := []Line{
 		{Event: Start, Node: "n1", Time: -ms, Ended: -ms},
-		{Event: Cut, Fault: "f1", Links: []harness.Link{{From: "n1", To: "n2"}}, Time: ms, Ended: ms},
+		{Event: Block, Fault: "f1", Links: []harness.Link{{From: "n1", To: "n2"}}, Time: ms, Ended: ms},
 		{
 			Event: Message, Kind: Reply, What: Hint, Method: "ReplicaMerge", Key: "k<1>", For: "n3",
 			From: "n2", To: "n1", Time: 2 * ms, Ended: 900 * ms,
 			Versions: []harness.Sibling{{Value: "v1", Write: "ab"}, {Tombstone: true}},
-			Error:    "unavailable", Fate: Lost, Tries: 4, Call: "1f",
+			Error:    "unavailable", Outcome: Lost, Tries: 4, Call: "1f",
 		},
 	}
 
@@ -133,7 +133,7 @@ func TestWithoutAnomalyTheFocusIsAHintThatWasHandedOff(t *testing.T) {
 	}
 
 	lines = lines[:6]
-	lines[5].Fate = Lost
+	lines[5].Outcome = Lost
 	if f, ok := FocusOf(harness.Result{}, nil, lines); ok {
 		t.Errorf("a lost handoff must not be the focus, got %+v", f)
 	}
@@ -152,7 +152,7 @@ func TestShortenKeepsLinesNearFocus(t *testing.T) {
 	lines = append(lines, Line{Event: Kill, Node: "n1", Time: 20 * time.Second, Ended: 20 * time.Second})
 	f := Focus{Key: "k", Start: 5 * time.Second, Stop: 5 * time.Second, Why: "a stale read"}
 	got := Shorten(lines, f, 500)
-	if len(got) != 500 || got[0].Event != Left || !strings.Contains(got[0].Detail, "2502 of 3001") ||
+	if len(got) != 500 || got[0].Event != Omitted || !strings.Contains(got[0].Detail, "2502 of 3001") ||
 		!strings.Contains(got[0].Detail, "a stale read") {
 		t.Fatalf("got %d lines, the first %+v; want 500, the first about the 2502 omitted lines", len(got), got[0])
 	}

@@ -14,7 +14,7 @@ import (
 func sumOverSeeds(o ancestor.Options, seeds uint64) (sum ancestor.Outcome) {
 	for seed := range seeds {
 		o.Rand = rand.New(rand.NewPCG(seed, 1))
-		sum = sum.Add(ancestor.Play(o))
+		sum = sum.Add(ancestor.Run(o))
 	}
 	return sum
 }
@@ -61,7 +61,7 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 
 		seed := rapid.Uint64().Draw(t, "seed")
 		o.Rule, o.Rand = ancestor.Dotted, rand.New(rand.NewPCG(seed, 1))
-		if got := ancestor.Play(o); got.Lost > 0 || got.False > 0 || got.Siblings > o.Clients ||
+		if got := ancestor.Run(o); got.Lost > 0 || got.FalseSiblings > 0 || got.Siblings > o.Clients ||
 			got.Added != o.Clients*o.Adds {
 			t.Fatalf(
 				"dotted: %+v, want every item added, none lost, no false siblings, and at most one sibling a client",
@@ -72,7 +72,7 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 		// rule.
 		o.Coordinators = min(o.Coordinators, 3)
 		o.Rule, o.Rand = ancestor.Shared, rand.New(rand.NewPCG(seed, 1))
-		if got := ancestor.Play(o); got.Lost > 0 {
+		if got := ancestor.Run(o); got.Lost > 0 {
 			t.Fatalf("one vector a key: %+v; want nothing lost", got)
 		}
 	})
@@ -83,20 +83,21 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 func TestTruncationMakesFalseSiblings(t *testing.T) {
 	for _, rule := range []ancestor.Rule{ancestor.Literal, ancestor.Raised} {
 		o := ancestor.Options{Rule: rule, Clients: 1, Coordinators: 12, Adds: 60}
-		if got := sumOverSeeds(o, 10); got.False > 0 || got.Siblings != 1 || got.Entries != 12 {
+		if got := sumOverSeeds(o, 10); got.FalseSiblings > 0 || got.Siblings != 1 || got.Entries != 12 {
 			t.Errorf("%v, whole: %+v; want no false siblings, 1 sibling and 12 entries", rule, got)
 		}
 		o.Limit = 10
 		cut := sumOverSeeds(o, 10)
-		if cut.FalseRate() < 0.3 || cut.Siblings < 5 || cut.Entries != 10 {
+		if cut.FalseSiblingRate() < 0.3 || cut.Siblings < 5 || cut.Entries != 10 {
 			t.Errorf("%v, ten pairs: %+v; want a false rate >= 0.3, >= 5 siblings and 10 entries", rule, cut)
 		}
 		o.Limit = 5
-		if shorter := sumOverSeeds(o, 10); shorter.FalseRate() <= cut.FalseRate() {
-			t.Errorf("%v: five pairs show %.2f false siblings, ten %.2f", rule, shorter.FalseRate(), cut.FalseRate())
+		if shorter := sumOverSeeds(o, 10); shorter.FalseSiblingRate() <= cut.FalseSiblingRate() {
+			t.Errorf("%v: five pairs show %.2f false siblings, ten %.2f", rule, shorter.FalseSiblingRate(),
+				cut.FalseSiblingRate())
 		}
 		o.Coordinators, o.Limit = 8, 10
-		if got := sumOverSeeds(o, 10); got.False > 0 {
+		if got := sumOverSeeds(o, 10); got.FalseSiblings > 0 {
 			t.Errorf("%v: eight nodes never need more than ten pairs: %+v", rule, got)
 		}
 	}

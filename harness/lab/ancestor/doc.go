@@ -6,7 +6,7 @@
 //   - one vector for all siblings of a key, as in Riak before version 2
 //   - clocks that drop old entries (section 4.4 of the paper)
 //
-// [Play] lets clients add items to one cart, without any fault. Every add is acknowledged and
+// [Run] lets clients add items to one cart, without any fault. Every add is acknowledged and
 // nothing is removed. So the clock is the only cause of a missing item, or of a read that returns
 // a version together with its successor. Results depend only on the options and the random
 // numbers. The store does not use this package.

@@ -54,29 +54,29 @@ type Options struct {
 
 // An Outcome says what happened to the items.
 type Outcome struct {
-	Added    int // acknowledged adds
-	Lost     int // acknowledged items that no copy has at the end
-	Siblings int // the most siblings that a read returned
-	Reads    int
-	False    int // reads that returned a version together with its successor
-	Entries  int // of the longest clock
+	Added         int // acknowledged adds
+	Lost          int // acknowledged items that no copy has at the end
+	Siblings      int // the most siblings that a read returned
+	Reads         int
+	FalseSiblings int // reads that returned a version together with its successor
+	Entries       int // of the longest clock
 }
 
 // LossRate returns the fraction of the acknowledged adds that was lost, 0 to 1.
 func (o Outcome) LossRate() float64 { return float64(o.Lost) / float64(o.Added) }
 
-// FalseRate returns the fraction of the reads that returned a superseded version, 0 to 1.
-func (o Outcome) FalseRate() float64 { return float64(o.False) / float64(o.Reads) }
+// FalseSiblingRate returns the fraction of the reads that returned a superseded version, 0 to 1.
+func (o Outcome) FalseSiblingRate() float64 { return float64(o.FalseSiblings) / float64(o.Reads) }
 
 // Add returns the sum of two experiments.
 func (o Outcome) Add(p Outcome) Outcome {
 	return Outcome{
-		Added:    o.Added + p.Added,
-		Lost:     o.Lost + p.Lost,
-		Reads:    o.Reads + p.Reads,
-		False:    o.False + p.False,
-		Siblings: max(o.Siblings, p.Siblings),
-		Entries:  max(o.Entries, p.Entries),
+		Added:         o.Added + p.Added,
+		Lost:          o.Lost + p.Lost,
+		Reads:         o.Reads + p.Reads,
+		FalseSiblings: o.FalseSiblings + p.FalseSiblings,
+		Siblings:      max(o.Siblings, p.Siblings),
+		Entries:       max(o.Entries, p.Entries),
 	}
 }
 
@@ -135,9 +135,9 @@ func (s itemSet) len() (n int) {
 	return n
 }
 
-// Play runs the experiment once. The third copy gets each write a little later than the other two.
+// Run runs the experiment once. The third copy gets each write a little later than the other two.
 // A fallback node does not store the writes that it accepts. It passes them on and forgets them.
-func Play(o Options) Outcome {
+func Run(o Options) Outcome {
 	w := &experiment{Options: o, replicas: make([]replicaState, replicaCount), clients: make([]client, o.Clients)}
 	for i := range w.replicas {
 		w.replicas[i] = o.Rule.emptyState()
@@ -217,7 +217,7 @@ func (w *experiment) readAndCountSuperseded() (causalContext, itemSet) {
 	w.outcome.Reads++
 	w.outcome.Siblings = max(w.outcome.Siblings, len(shown))
 	if superseded {
-		w.outcome.False++
+		w.outcome.FalseSiblings++
 	}
 	return state.context(), holds
 }

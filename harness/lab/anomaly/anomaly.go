@@ -25,7 +25,7 @@ type Scenario struct {
 	// the load
 	Split bool
 	// with Split: many short partitions instead, for anomalies at their beginning and end
-	Often bool
+	SplitsOften bool
 
 	Verdict harness.Verdict // the required verdict; "": any
 	// Minimum fraction of the acknowledged writes that must be lost, 0 to 1.
@@ -73,8 +73,8 @@ type Figures struct {
 // it is 0.
 func (f Figures) LossRate() float64 { return float64(f.Lost) / float64(max(f.Acknowledged, 1)) }
 
-// Judge compares a result with the published one.
-func (s Scenario) Judge(res harness.Result) Outcome {
+// Compare compares a result with the published one.
+func (s Scenario) Compare(res harness.Result) Outcome {
 	o := Outcome{Seed: res.Plan.Seed}
 	findFigure := func(checker, figure string) (float64, bool) {
 		i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool { return f.Checker == checker })
@@ -118,7 +118,7 @@ func (s Scenario) Judge(res harness.Result) Outcome {
 	}
 
 	for _, f := range res.Faults {
-		if !f.Evidence.Proven() {
+		if !f.Evidence.IsVerified() {
 			o.Misses = append(o.Misses, "fault "+f.Fault.ID+" was not verified")
 		}
 	}
@@ -148,7 +148,7 @@ func (s Scenario) Schedule(nodes []harness.NodeID, load time.Duration) []harness
 	}
 
 	start, stop, every := min(10*time.Second, load/4), load/2, load
-	if s.Often {
+	if s.SplitsOften {
 		start, stop, every = time.Second, 3*time.Second, 3500*time.Millisecond
 	}
 

@@ -58,7 +58,7 @@ func TestJudgeComparesWithThePublishedResult(t *testing.T) {
 		{name: "the fault was not verified", s: losing, res: unproven, want: "f1 was not verified"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			o := c.s.Judge(c.res)
+			o := c.s.Compare(c.res)
 			if got := strings.Join(o.Misses, "; "); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -102,7 +102,7 @@ func TestReferencePartition(t *testing.T) {
 		!slices.Equal(f.Nodes, nodes[:2]) {
 		t.Errorf("got %+v, want the first two nodes cut off by 12 links from 10s to 30s", f)
 	}
-	if often := (Scenario{Split: true, Often: true}).Schedule(nodes, time.Minute); len(often) < 10 ||
+	if often := (Scenario{Split: true, SplitsOften: true}).Schedule(nodes, time.Minute); len(often) < 10 ||
 		often[1].Start <= often[0].Stop || often[len(often)-1].Stop >= time.Minute {
 		t.Errorf("often: got %+v; want at least 10 separate faults within the minute", often)
 	}

@@ -53,7 +53,7 @@ func TestBench(t *testing.T) {
 		}
 	}
 
-	apart := b.dial(DialApart, 16, 100)
+	apart := b.dial(DialSeparately, 16, 100)
 	b.measureClosedLoop("put", "_apart", 16, apart.Put)
 	b.measureClosedLoop("get", "_apart", 16, apart.Get)
 	b.measureClosedLoop("get", "_all_owners", 16, b.dial(Dial, 16, 100).GetFromAll) // as in the paper

@@ -34,8 +34,8 @@ func Dial(c *Cluster, clients, valueSizeBytes int) (*Requests, error) {
 	return dial(c, clients, 1, valueSizeBytes)
 }
 
-// DialApart returns clients that each have their own connections, like separate applications.
-func DialApart(c *Cluster, clients, valueSizeBytes int) (*Requests, error) {
+// DialSeparately returns clients that each have their own connections, like separate applications.
+func DialSeparately(c *Cluster, clients, valueSizeBytes int) (*Requests, error) {
 	return dial(c, clients, clients, valueSizeBytes)
 }
 

@@ -27,7 +27,7 @@ func measureLostAddsByClock(ctx context.Context, o Options) (r Result, err error
 	run := func(e ancestor.Options) (sum ancestor.Outcome) {
 		for run := range o.runsOrDefault(50) {
 			e.Rand = o.rand(run)
-			sum = sum.Add(ancestor.Play(e))
+			sum = sum.Add(ancestor.Run(e))
 		}
 		return sum
 	}
@@ -82,12 +82,12 @@ func measureLostAddsByClock(ctx context.Context, o Options) (r Result, err error
 				Rule: ancestor.Literal, Clients: 1, Coordinators: nodes,
 				Adds: 3 * addsPerClient, Limit: limit,
 			})
-			row = append(row, formatPercent(got.FalseRate()))
+			row = append(row, formatPercent(got.FalseSiblingRate()))
 			if limit == 10 {
 				most = got.Siblings
 				r.Numbers = append(r.Numbers, Number{
 					fmt.Sprintf("clocks_truncated_false_%d", nodes),
-					100 * got.FalseRate(),
+					100 * got.FalseSiblingRate(),
 					"%",
 				})
 			}

@@ -49,15 +49,15 @@ func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, er
 
 	w.Read, w.Write, w.Checkers, w.Events = l.read, l.write, nil, nil
 	w.Invoke = w.Perform
-	target := reference.NewSeededTarget(sim.Names(seed))
+	target := reference.NewSeededTarget(sim.WriteIDSource(seed))
 	if l.clientRouted {
-		target = target.Routed()
+		target = target.WithClientRouting()
 	}
 
 	newCluster := func() (*sim.Cluster, error) {
 		return sim.NewStore(sim.Options{Seed: seed}, reference.Configure(w.Store))
 	}
-	rec, err := sim.Play(ctx, newCluster, runner.Options{
+	rec, err := sim.Run(ctx, newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: faults, Target: target, Concurrency: l.clients,
 		Time: l.time, Rate: l.ratePerClient * float64(l.clients),
 	})
@@ -65,8 +65,8 @@ func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, er
 	switch {
 	case err != nil:
 		return nil, err
-	case rec.Trouble != nil:
-		return nil, rec.Trouble
+	case rec.Err != nil:
+		return nil, rec.Err
 	}
 	return samplesFromHistory(rec.History), nil
 }

@@ -110,8 +110,8 @@ func Figures() []Figure {
 	}
 }
 
-// Play runs the experiment.
-func (f Figure) Play(ctx context.Context, o Options) (Result, error) {
+// Run runs the experiment.
+func (f Figure) Run(ctx context.Context, o Options) (Result, error) {
 	r, err := f.run(ctx, o)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", f.Name, err)

@@ -16,7 +16,7 @@ func runFigure(t *testing.T, name string, o Options) (numbers map[string]float64
 	t.Helper()
 	all := Figures()
 	i := slices.IndexFunc(all, func(f Figure) bool { return f.Name == name })
-	r, err := all[i].Play(t.Context(), o)
+	r, err := all[i].Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

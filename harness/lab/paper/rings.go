@@ -196,7 +196,7 @@ func compareJoinCosts(o Options) (t Table, err error) {
 		{fmt.Sprintf("3, %d partitions", partitions), s3},
 		{fmt.Sprintf("owner sets, %d partitions", partitions), strategy.Between(before, after)},
 	} {
-		t.Rows = append(t.Rows, []string{row.name, formatPercent(row.step.Moved), fmt.Sprint(row.step.Cut)})
+		t.Rows = append(t.Rows, []string{row.name, formatPercent(row.step.Moved), fmt.Sprint(row.step.NewRanges)})
 	}
 	return t, nil
 }
@@ -204,7 +204,7 @@ func compareJoinCosts(o Options) (t Table, err error) {
 // addToAverage adds one run to an average. For cuts it keeps the maximum, since they hardly vary.
 func addToAverage(sum *strategy.Step, s strategy.Step, runs int) {
 	sum.Moved += s.Moved / float64(runs)
-	sum.Cut = max(sum.Cut, s.Cut)
+	sum.NewRanges = max(sum.NewRanges, s.NewRanges)
 }
 
 func formatSize(bytes int) string {

@@ -150,7 +150,7 @@ func OwnerSetsJoined(nodes, replicas, partitions int) (before, after Placement, 
 	if err != nil {
 		return before, after, err
 	}
-	grown, err := l.Change(ring.Plain(numberedMembers(nodes + 1)))
+	grown, err := l.Change(ring.DefaultRoles(numberedMembers(nodes + 1)))
 	if err != nil {
 		return before, after, err
 	}
@@ -250,7 +250,7 @@ func (p Placement) Owners(at uint64) []int {
 type Step struct {
 	Moved float64 // the fraction of all replicas that must be copied, 0 to 1
 	// number of new ranges, for which nodes must scan for keys and build new hash trees
-	Cut int
+	NewRanges int
 }
 
 // Between returns the cost of a change. Both placements must have the same number of replicas.
@@ -264,7 +264,7 @@ func Between(before, after Placement) (s Step) {
 	var ends []uint64
 	for i, r := range after.Ranges {
 		if !known[extent{after.Ranges[(i+len(after.Ranges)-1)%len(after.Ranges)].End, r.End}] {
-			s.Cut++
+			s.NewRanges++
 		}
 		ends = append(ends, r.End)
 	}

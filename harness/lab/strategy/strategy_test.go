@@ -56,7 +56,7 @@ func TestEveryPositionHasItsOwners(t *testing.T) {
 		if e := strategy.Efficiency(p.Loads()); e <= 0 || e > 1+1e-9 {
 			t.Fatalf("efficiency %v, want above 0 and at most 1", e)
 		}
-		if s := strategy.Between(p, p); s.Moved != 0 || s.Cut != 0 {
+		if s := strategy.Between(p, p); s.Moved != 0 || s.NewRanges != 0 {
 			t.Fatalf("staying moves %+v, want nothing moved or cut", s)
 		}
 	})
@@ -138,13 +138,13 @@ func TestDataMovedByAJoin(t *testing.T) {
 	for seed := range uint64(10) {
 		s1 := strategy.Between(strategy.RandomTokens(seeded(seed), nodes, replicas, perNode),
 			strategy.RandomTokens(seeded(seed), nodes+1, replicas, perNode))
-		if s1.Cut < perNode || s1.Cut > 2*perNode || s1.Moved < fair/3 {
+		if s1.NewRanges < perNode || s1.NewRanges > 2*perNode || s1.Moved < fair/3 {
 			t.Errorf("strategy 1, seed %d: %+v; want Cut in [%v, %v] and Moved >= %v",
 				seed, s1, perNode, 2*perNode, fair/3)
 		}
 		before := strategy.EqualTokens(seeded(seed), nodes, replicas, partitions)
 		after := strategy.Joined(seeded(seed+100), before, replicas)
-		if s3 := strategy.Between(before, after); s3.Cut != 0 || s3.Moved < fair/2 ||
+		if s3 := strategy.Between(before, after); s3.NewRanges != 0 || s3.Moved < fair/2 ||
 			strategy.Efficiency(after.Loads()) < 0.7 {
 			t.Errorf("strategy 3, seed %d: %+v; want no Cut, Moved >= %v and an efficiency >= 0.7", seed, s3, fair/2)
 		}
@@ -154,7 +154,7 @@ func TestDataMovedByAJoin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := strategy.Between(before, after); s.Cut != 0 || math.Abs(s.Moved-fair) > 0.01 {
+	if s := strategy.Between(before, after); s.NewRanges != 0 || math.Abs(s.Moved-fair) > 0.01 {
 		t.Errorf("owner sets: %+v, want no cut and %.3f moved", s, fair)
 	}
 }

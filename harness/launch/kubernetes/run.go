@@ -47,8 +47,8 @@ type clusterWithClientPod interface {
 }
 
 var (
-	_ remote.Own      = (*k8s.Own)(nil)
-	_ nemesis.Evictor = (*k8s.Attached)(nil)
+	_ remote.ReferenceCluster = (*k8s.ReferenceCluster)(nil)
+	_ nemesis.Evictor         = (*k8s.Attached)(nil)
 )
 
 // Run is a [launch.Kubernetes].
@@ -119,12 +119,12 @@ func (o *Options) prepareCluster(
 	if err != nil {
 		return nil, err
 	}
-	if err := k8s.Admits(ctx, client, set != ""); err != nil {
+	if err := k8s.CheckPodAdmission(ctx, client, set != ""); err != nil {
 		return nil, fmt.Errorf("%w; see 'cartwheel doctor --k8s'", err)
 	}
 
 	var workload k8s.Workload
-	if _, err = client.Way(); err == nil && set != "" {
+	if _, err = client.ImageLoadCommand(); err == nil && set != "" {
 		workload, err = k8s.Find(ctx, client, set, order.Store.Port)
 	}
 	if err != nil {

@@ -57,8 +57,8 @@ func Lookup(name string) (o Option, ok bool) {
 	return Table[i], true
 }
 
-// Flag returns the flag, bound to the variable that p points to. The variable keeps its value, which
-// becomes the flag's default.
+// Flag returns the flag, bound to the variable that p points to. The variable keeps its value,
+// which becomes the flag's default.
 func (o Option) Flag(p any) *pflag.Flag {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	switch p := p.(type) {

@@ -204,30 +204,30 @@ var Table = []Option{
 	},
 	{
 		Name: "startup", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
-		Field: func(t *engine.Test) any { return &t.Pace.Startup },
+		Field: func(t *engine.Test) any { return &t.TimeLimits.Startup },
 		Usage: "how long a node may take until it serves, at the start and after a restart " +
 			"(default: the store's, or 5m)",
 	},
 	{
 		Name: "timeout", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
-		Field: func(t *engine.Test) any { return &t.Pace.Timeout },
+		Field: func(t *engine.Test) any { return &t.TimeLimits.Timeout },
 		Usage: "how long a client waits for one operation (default: the store's, or 3s)",
 	},
 	{
 		Name: "notice", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
-		Field: func(t *engine.Test) any { return &t.Pace.Notice },
+		Field: func(t *engine.Test) any { return &t.TimeLimits.Notice },
 		Usage: "how long nodes take to detect that another one is gone; faults last longer " +
 			"(default: the store's)",
 	},
 	{
 		Name: "settle", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
-		Field: func(t *engine.Test) any { return &t.Pace.Settle },
+		Field: func(t *engine.Test) any { return &t.TimeLimits.Settle },
 		Usage: "deadline for the nodes to converge after the last fault (default: the store's, " +
 			"or 30s)",
 	},
 	{
 		Name: "tombstones", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
-		Field: func(t *engine.Test) any { return &t.Pace.Tombstones },
+		Field: func(t *engine.Test) any { return &t.TimeLimits.Tombstones },
 		Usage: "how long the store keeps tombstones; --workload delete lets keys rest longer",
 	},
 	{

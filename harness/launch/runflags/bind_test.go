@@ -52,7 +52,8 @@ func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 
 func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	defer func(all []option.Option) { option.Table = all }(option.Table)
-	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: func(t *engine.Test) any { return &t.Name }})
+	option.Table = append(slices.Clone(option.Table),
+		option.Option{Name: "name", Field: func(t *engine.Test) any { return &t.Name }})
 	k, err := Parse([]string{"--name", "a&b=c"})
 	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
 		t.Errorf("the command is %q, %v; want it to end with --name a&b=c", got, err)

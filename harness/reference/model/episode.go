@@ -32,26 +32,26 @@ type Cluster struct {
 	Virtual      bool             // time is simulated, so waits are exact
 }
 
-// A Wrong is the error for a response that contradicts the model.
-type Wrong struct {
+// A Mismatch is the error for a response that contradicts the model.
+type Mismatch struct {
 	Calls []string // all calls so far; the last one got the wrong response
 	Why   string
 }
 
 // Error has a line for each call, and one that says what is wrong.
-func (w *Wrong) Error() string { return strings.Join(w.Calls, "\n") + "\n" + w.Why }
+func (w *Mismatch) Error() string { return strings.Join(w.Calls, "\n") + "\n" + w.Why }
 
 // Sentence is the same as Error, in one line.
-func (w *Wrong) Sentence() string {
+func (w *Mismatch) Sentence() string {
 	return strings.Join(w.Calls, "; ") + ". " + strings.TrimSuffix(w.Why, ".")
 }
 
 // episodeTimeout is the time limit of an episode.
 const episodeTimeout = 3 * time.Second
 
-// Play runs the episode for a seed and one of [episodetheme.All]. Each seed uses its own keys. The
-// error is a *[Wrong], or else the failure that ended the episode early.
-func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64) (err error) {
+// RunEpisode runs the episode for a seed and one of [episodetheme.All]. Each seed uses its own
+// keys. The error is a *[Mismatch], or else the failure that ended the episode early.
+func RunEpisode(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, episodeTimeout)
 	defer cancel()
 
@@ -153,7 +153,7 @@ func (t *transcript) expect(holds bool, format string, args ...any) error {
 	if holds {
 		return nil
 	}
-	return &Wrong{t.calls, abbreviate(fmt.Sprintf(format, args...))}
+	return &Mismatch{t.calls, abbreviate(fmt.Sprintf(format, args...))}
 }
 
 // abbreviate shortens the padding of long keys and values, and joins the text into one line.

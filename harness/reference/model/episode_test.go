@@ -68,12 +68,12 @@ func firstFailure(t *testing.T, theme string, seeds uint64, change func(any)) (e
 		admin := client.NewAdmin(bug{conn, change})
 		for seed := uint64(0); seed < seeds && err == nil; seed++ {
 			if theme != plans {
-				err = model.Play(t.Context(), bug{conn, change}, settings, theme, seed)
+				err = model.RunEpisode(t.Context(), bug{conn, change}, settings, theme, seed)
 				continue
 			}
 			m, failed := admin.Members(t.Context())
 			must(failed)
-			err = model.Plan(t.Context(), admin, m, seed, func(client.Plan) {})
+			err = model.CheckStaging(t.Context(), admin, m, seed, func(client.Plan) {})
 		}
 	})
 	return err
@@ -115,7 +115,7 @@ func TestIgnoredRequestFieldsAreDetected(t *testing.T) {
 	} {
 		t.Run(c.ignores, func(t *testing.T) {
 			err := firstFailure(t, c.theme, 100, c.change)
-			if problem, ok := errors.AsType[*model.Wrong](err); !ok || !strings.HasPrefix(problem.Why, c.says) {
+			if problem, ok := errors.AsType[*model.Mismatch](err); !ok || !strings.HasPrefix(problem.Why, c.says) {
 				t.Errorf("got %v, want a wrong answer with %q", err, c.says)
 			}
 		})

@@ -40,7 +40,7 @@ func (e *episode) runRequestOptionsEpisode(ctx context.Context) error {
 		default:
 			past, err = e.writeWithRandomOptions(ctx, key, b, past)
 		}
-		if _, isViolation := errors.AsType[*Wrong](err); isViolation {
+		if _, isViolation := errors.AsType[*Mismatch](err); isViolation {
 			return err
 		}
 		disturbanceErr = cmp.Or(disturbanceErr, err)

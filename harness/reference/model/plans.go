@@ -14,11 +14,13 @@ import (
 	"cartwheel/store/ring"
 )
 
-// Plan stages random membership changes on a node and then discards them. Each batch must be
-// either refused as a whole or added to the plan. No change may be pending, and nobody else may
-// use the node's plan. judge is called with each plan. The error is a *[Wrong], or that of a
+// CheckStaging stages random membership changes on a node and then discards them. Each batch must
+// be either refused as a whole or added to the plan. No change may be pending, and nobody else may
+// use the node's plan. judge is called with each plan. The error is a *[Mismatch], or that of a
 // failed call.
-func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan)) (err error) {
+func CheckStaging(
+	ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan),
+) (err error) {
 	p := &membershipPlanEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
 	layout, err := a.Ring(ctx)
 	if err != nil {

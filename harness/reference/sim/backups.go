@@ -52,7 +52,7 @@ func (c *Cluster) RestoreBackup(ctx context.Context, r harness.Restore) error {
 		defer c.recordDiskChange(v)()
 
 		number := max(len(source.backups)-1-r.Age, 0)
-		c.recordEvent(trace.Disturb, r.Node, fmt.Sprintf("its disk: backup %d of %s", number+1, r.From))
+		c.recordEvent(trace.FaultChange, r.Node, fmt.Sprintf("its disk: backup %d of %s", number+1, r.From))
 		return v.disk.RestoreBackup(source.backups[number], dataDir)
 	})
 }

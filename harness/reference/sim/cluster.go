@@ -70,15 +70,15 @@ func New(o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// World returns the name of the backend: [World], [WorldGRPC] or [WorldTies].
+// World returns the name of the backend: [Backend], [BackendGRPC] or [BackendTies].
 func (c *Cluster) World() string {
 	switch {
 	case c.opts.GRPC:
-		return WorldGRPC
-	case c.opts.Wire.Round > 0:
-		return WorldTies
+		return BackendGRPC
+	case c.opts.Wire.RoundArrivalsTo > 0:
+		return BackendTies
 	}
-	return World
+	return Backend
 }
 
 // Nodes lists n1, n2 and so on.
@@ -137,7 +137,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 
 	o := c.opts.Wire
 	o.Seed = fate.Hash(c.opts.Seed, 'w')
-	o.Crowd = clientGroupOf
+	o.GroupOf = clientGroupOf
 	c.net = wire.New(o)
 	c.trace.recordNetworkStart()
 	c.nodes = map[harness.NodeID]*machine{}

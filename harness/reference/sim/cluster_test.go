@@ -110,12 +110,12 @@ func TestKillEndsAPause(t *testing.T) {
 func TestDiskLinkAndClockFaultsTakeEffect(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, c *Cluster) {
 		ctx := t.Context()
-		must(t, c.Disturb(ctx, "n1", harness.DiskFault{WriteErrors: 1}))
+		must(t, c.InjectDiskFault(ctx, "n1", harness.DiskFault{WriteErrors: 1}))
 		if err := put(c, "n1", "k", "v", true); err == nil || !strings.Contains(err.Error(), disk.ErrIO.Error()) {
 			t.Errorf("got %v, want a failing disk", err)
 		}
 		must(t, put(c, "n2", "k", "v", true))
-		must(t, c.Undisturb(ctx, "n1"))
+		must(t, c.HealDiskFault(ctx, "n1"))
 		must(t, put(c, "n1", "k", "v", true))
 
 		must(t, c.Skew(ctx, "n1", harness.Skew{Offset: -time.Hour}))
@@ -164,7 +164,7 @@ func TestStoppedClusterRejectsOperations(t *testing.T) {
 
 func TestFailedStartLeaksNoGoroutines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, err := New(Options{Open: func(s Seams) (Process, error) {
+		c, err := New(Options{Open: func(s NodeEnv) (Process, error) {
 			if s.ID == "n3" {
 				return nil, errors.New("ouch")
 			}

@@ -58,7 +58,7 @@ func requestTraceLine(m wire.Message) trace.Line {
 		var r storepb.ReplicaMergeRequest
 		if read(&r) {
 			l.Key, l.For, l.Versions = string(r.GetKey()),
-				harness.Machine(harness.NodeID(r.GetHintFor())), siblingsFromState(r.GetState())
+				harness.MachineOf(harness.NodeID(r.GetHintFor())), siblingsFromState(r.GetState())
 		}
 	case "ReadReplica":
 		var r storepb.ReadReplicaRequest

@@ -38,7 +38,7 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 
 	net.Shape(fault, s, links)
 	c.trace.recordEvent(trace.Line{
-		Event: trace.Disturb,
+		Event: trace.FaultChange,
 		Fault: fault,
 		Links: slices.Clone(links),
 		// Stored traces must repeat to the byte.
@@ -54,7 +54,7 @@ func (c *Cluster) Unshape(ctx context.Context, fault string) error {
 		return fmt.Errorf("undo the shaping of %s: %w", fault, err)
 	}
 	net.Unshape(fault)
-	c.trace.recordEvent(trace.Line{Event: trace.Disturb, Fault: fault, Detail: "links: well again"})
+	c.trace.recordEvent(trace.Line{Event: trace.FaultChange, Fault: fault, Detail: "links: well again"})
 	return nil
 }
 
@@ -80,7 +80,7 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 			}
 		}
 		v.clock.set(s)
-		c.recordEvent(trace.Disturb, n, fmt.Sprintf("its clock: %+v", s))
+		c.recordEvent(trace.FaultChange, n, fmt.Sprintf("its clock: %+v", s))
 		return nil
 	})
 }
@@ -100,8 +100,8 @@ func (c *Cluster) DiskFaults() []string {
 		harness.DiskOld, harness.DiskEmpty, harness.DiskBackup, harness.DiskNoDatabase, harness.DiskBadManifest)
 }
 
-// Disturb makes the node's disk slow or failing, or changes its files.
-func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+// InjectDiskFault makes the node's disk slow or failing, or changes its files.
+func (c *Cluster) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	return c.withMachine(ctx, "disturb the disk of", n, func(_ *wire.Net, v *machine) error {
 		if err := f.Valid(); err != nil {
 			return err
@@ -114,21 +114,21 @@ func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskF
 		}
 
 		if f.ReplacesData() {
-			c.recordEvent(trace.Disturb, n, "its disk: "+f.Does()[0])
+			c.recordEvent(trace.FaultChange, n, "its disk: "+f.Does()[0])
 			return v.disk.Replace(f, dataDir)
 		}
 
-		damaged, err := v.disk.Disturb(f)
+		damaged, err := v.disk.InjectDiskFault(f)
 		if err != nil {
 			return err
 		}
-		c.recordEvent(trace.Disturb, n, fmt.Sprintf("its disk: %+v %s", f, damaged))
+		c.recordEvent(trace.FaultChange, n, fmt.Sprintf("its disk: %+v %s", f, damaged))
 		return nil
 	})
 }
 
-// Undisturb heals the node's disk, or restores the copy that its fault has taken.
-func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
+// HealDiskFault heals the node's disk, or restores the copy that its fault has taken.
+func (c *Cluster) HealDiskFault(ctx context.Context, n harness.NodeID) error {
 	return c.withMachine(ctx, "heal the disk of", n, func(_ *wire.Net, v *machine) error {
 		if (v.disk.Damaged() || v.disk.HasCopy()) && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
@@ -136,14 +136,14 @@ func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 		if v.disk.HasCopy() {
 			defer c.recordDiskChange(v)()
 			defer v.disk.LeaveDamage()
-			c.recordEvent(trace.Disturb, n, "its disk: as it was when it was copied")
+			c.recordEvent(trace.FaultChange, n, "its disk: as it was when it was copied")
 			return v.disk.RestoreCopy(dataDir)
 		}
 
-		if _, err := v.disk.Disturb(harness.DiskFault{}); err != nil {
+		if _, err := v.disk.InjectDiskFault(harness.DiskFault{}); err != nil {
 			return err
 		}
-		c.recordEvent(trace.Disturb, n, "its disk: well again")
+		c.recordEvent(trace.FaultChange, n, "its disk: well again")
 		return nil
 	})
 }
@@ -156,10 +156,10 @@ func (c *Cluster) LeaveDamage(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// Disturbed counts the disk operations that the node's current fault has affected.
-func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
+// DiskFaultHits counts the disk operations that the node's current fault has affected.
+func (c *Cluster) DiskFaultHits(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
 	err = c.withMachine(ctx, "look at the disk of", n, func(_ *wire.Net, v *machine) error {
-		hit = v.disk.Disturbed()
+		hit = v.disk.DiskFaultHits()
 		return nil
 	})
 	return hit, err

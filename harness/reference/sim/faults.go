@@ -18,8 +18,8 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 	if err != nil {
 		return fmt.Errorf("cut %s: %w", fault, err)
 	}
-	net.Cut(fault, links)
-	c.trace.recordEvent(trace.Line{Event: trace.Cut, Fault: fault, Links: links})
+	net.Block(fault, links)
+	c.trace.recordEvent(trace.Line{Event: trace.Block, Fault: fault, Links: links})
 	return nil
 }
 
@@ -31,8 +31,8 @@ func (c *Cluster) Mend(_ context.Context, fault string) error {
 	if net == nil {
 		return fmt.Errorf("heal %s: %w", fault, ErrStopped)
 	}
-	net.Mend(fault)
-	c.trace.recordEvent(trace.Line{Event: trace.Mend, Fault: fault})
+	net.Unblock(fault)
+	c.trace.recordEvent(trace.Line{Event: trace.Unblock, Fault: fault})
 	return nil
 }
 

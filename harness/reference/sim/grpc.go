@@ -86,7 +86,7 @@ func (p *grpcTransport) peerConn(to harness.NodeID) (grpc.ClientConnInterface, e
 		p.conns = map[harness.NodeID]jitteredStreamConn{}
 	}
 
-	calls := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.Frequent})
+	calls := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.FrequentMethods})
 	p.conns[to] = jitteredStreamConn{calls, p.callJitter, to}
 	return p.conns[to], nil
 }

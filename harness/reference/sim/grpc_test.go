@@ -29,7 +29,7 @@ func connN1ToN2(t *testing.T, c *Cluster) *grpc.ClientConn {
 	must(t, err)
 	conn, err := v.currentProcess().transport.peerConn("n2")
 	must(t, err)
-	return conn.(jitteredStreamConn).Beneath().(*grpc.ClientConn)
+	return conn.(jitteredStreamConn).UnaryConn().(*grpc.ClientConn)
 }
 
 func ping(conn grpc.ClientConnInterface) error {

@@ -84,7 +84,7 @@ type jitteredStreamConn struct {
 func (s jitteredStreamConn) Try(
 	ctx context.Context, headers []string, method string, req, reply any, opts ...grpc.CallOption,
 ) (handled bool, err error) {
-	if ctx.Err() != nil || !slices.Contains(transport.Frequent, method) {
+	if ctx.Err() != nil || !slices.Contains(transport.FrequentMethods, method) {
 		return false, nil // whether a canceled call is still sent would depend on scheduling
 	}
 	name := s.recordAndHashCall(ctx, s.to, method, req)

@@ -104,24 +104,24 @@ func (v *machine) start(ctx context.Context) error {
 }
 
 // newSeams builds the simulated environment for a new process.
-func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
+func (v *machine) newSeams(p *nodeProcess) (NodeEnv, error) {
 	mount := v.disk.Mount()
 	mount.PauseWith(p.proc.AwaitThaw)
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
-	s := Seams{
-		ID:        store.NodeID(harness.Life(v.id, v.wipes)),
-		Address:   v.cluster.Address(v.id),
-		Dir:       dataDir,
-		FS:        mount.FS(),
-		Disk:      mount.Wrap,
-		Harm:      mount.Harm,
-		Corrupted: v.disk.Corrupted,
-		Over:      p.ended,
-		Clock:     v.clock,
-		Now:       func() time.Duration { return time.Since(v.cluster.begin) },
-		Rand:      func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
-		Logger:    slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
-		Again:     sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
+	s := NodeEnv{
+		ID:             store.NodeID(harness.NodeAfterWipes(v.id, v.wipes)),
+		Address:        v.cluster.Address(v.id),
+		Dir:            dataDir,
+		FS:             mount.FS(),
+		Disk:           mount.Wrap,
+		DiskCondition:  mount.Condition,
+		Corrupted:      v.disk.Corrupted,
+		Stopping:       p.ended,
+		Clock:          v.clock,
+		Now:            func() time.Duration { return time.Since(v.cluster.begin) },
+		Rand:           func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
+		Logger:         slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
+		RequestRestart: sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
 
 		AwaitResume: p.proc.AwaitThaw,
 		LastPaused:  v.lastPaused,

@@ -21,9 +21,9 @@ const Port = 7070
 
 // Names of the simulation's backends, as returned by [Cluster.World].
 const (
-	World     = "sim"      // the default; deterministic
-	WorldGRPC = "sim-grpc" // with Options.GRPC
-	WorldTies = "sim-ties" // with Wire.Round: events coincide, so it is not deterministic
+	Backend     = "sim"      // the default; deterministic
+	BackendGRPC = "sim-grpc" // with Options.GRPC
+	BackendTies = "sim-ties" // with Wire.Round: events coincide, so it is not deterministic
 )
 
 // Options describe a simulated cluster. Open is required.
@@ -66,7 +66,7 @@ func (o Options) validate() error {
 }
 
 // Open starts a process of a node. It may take virtual time.
-type Open func(Seams) (Process, error)
+type Open func(NodeEnv) (Process, error)
 
 // A Process is a running node, from its start until it is stopped or killed.
 type Process interface {
@@ -77,9 +77,9 @@ type Process interface {
 	Close() error
 }
 
-// Seams are the simulated environment of a node: its identity, disk, clock, randomness and
+// A NodeEnv is the simulated environment of a node: its identity, disk, clock, randomness and
 // network.
-type Seams struct {
+type NodeEnv struct {
 	ID      store.NodeID
 	Address string // where other nodes reach it
 	// Members are the cluster's initial nodes, in order. It is empty on a machine that was added
@@ -97,16 +97,16 @@ type Seams struct {
 	// returns nil if the address is unknown.
 	Peers  func(store.Member) grpc.ClientConnInterface
 	Logger *slog.Logger
-	// Again asks for the process to be restarted in ten seconds. It does not block.
-	Again func()
+	// RequestRestart asks for the process to be restarted in ten seconds. It does not block.
+	RequestRestart func()
 	// AwaitResume blocks while the process is paused, as Disk and the calls of Peers do by
 	// themselves. The caller must hold no mutex.
 	AwaitResume func()
 
 	// For observers such as package monitor:
-	Harm      func() disk.Harm // the worst that faults have done to the disk
-	Corrupted func() bool      // a fault has corrupted bytes of the disk, and not only replaced files
-	Over      <-chan struct{}  // closed when the process begins to shut down
+	DiskCondition func() disk.Condition // the worst that faults have done to the disk
+	Corrupted     func() bool           // a fault has corrupted bytes of the disk, and not only replaced files
+	Stopping      <-chan struct{}       // closed when the process begins to shut down
 	// LastPaused returns the latest time of Now at which the node was paused, or 0 if it never was.
 	LastPaused func() time.Duration
 	// Optional callbacks from the node, as in node.Config.

@@ -29,7 +29,7 @@ func inStoreBubble(t *testing.T, f func(t *testing.T, c *Cluster, kv *client.Cli
 				conn, err := c.Conn(0, "n1")
 				must(t, err)
 				time.Sleep(3 * time.Second)
-				f(t, c, client.New(conn, client.Options{Rand: Names(0)}), client.NewAdmin(conn))
+				f(t, c, client.New(conn, client.Options{Rand: WriteIDSource(0)}), client.NewAdmin(conn))
 			})
 		})
 	}

@@ -75,7 +75,7 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	trace.Sort(out)
 	if r.dropped > 0 {
 		last := trace.Line{
-			Event: trace.Left,
+			Event: trace.Omitted,
 			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped,
 				traceLinesMax),
 		}
@@ -150,7 +150,7 @@ func (r *traceRecorder) recordPacket(p wire.Packet) {
 	l.Event = trace.Message
 	l.Time, l.Ended = r.networkStartedAt+p.Sent, r.networkStartedAt+p.Ended
 	l.From, l.To = p.Link.From, p.Link.To
-	l.Kind, l.Fate = p.Kind.String(), p.Fate.String()
+	l.Kind, l.Outcome = p.Kind.String(), p.Outcome.String()
 	l.Call = strconv.FormatUint(p.Call, 16)
 	if p.Tries > 1 {
 		l.Tries = p.Tries
@@ -187,10 +187,10 @@ func requestPurpose(l trace.Line) string {
 	case "Ping":
 		return trace.Ping
 	case "TreeRoots", "TreeNodes", "TreeLeaves":
-		return trace.Entropy
+		return trace.AntiEntropy
 	case "ReplicaGet":
 		if isCalledBy("cartwheel/store/repair.") {
-			return trace.Entropy
+			return trace.AntiEntropy
 		}
 		return trace.Read
 	case "ReplicaMerge":
@@ -200,13 +200,13 @@ func requestPurpose(l trace.Line) string {
 		case isCalledBy("cartwheel/store/hint."):
 			return trace.HandOff
 		case isCalledBy("cartwheel/store/repair."):
-			return trace.Entropy
+			return trace.AntiEntropy
 		case isCalledBy("cartwheel/store/coordinator.(*readRequest)"):
 			return trace.Repair
 		}
 		return trace.Replicate
 	}
-	return trace.Look
+	return trace.Inspect
 }
 
 // isCalledBy reports whether the call stack has a function whose name begins with prefix.

@@ -101,7 +101,7 @@ func (c *callRecorder) recordReturned(name uint64, err error) {
 		SizeBytes: o.size, Sent: o.sentAt, Ended: o.receivedAt,
 	}
 	if o.receivedAt == 0 { // ignore the error code: for a lost request it depends on scheduling
-		request.Ended, request.Fate = now, wire.Lost
+		request.Ended, request.Outcome = now, wire.Lost
 	}
 
 	c.trace.recordPacket(request)
@@ -119,7 +119,7 @@ func (c *callRecorder) recordReturned(name uint64, err error) {
 		Ended:     now,
 	}
 	if status.Code(err) != o.status.Code() { // the reply was lost, or the caller gave up first
-		reply.Fate = wire.Lost
+		reply.Outcome = wire.Lost
 	}
 	c.trace.recordPacket(reply)
 }

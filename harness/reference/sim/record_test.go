@@ -66,8 +66,8 @@ func TestTraceClassifiesMessages(t *testing.T) {
 			if l.Event != trace.Message {
 				continue
 			}
-			fates[l.Kind+" "+l.Fate]++
-			if l.Ended < l.Time || l.Ended == l.Time && l.Fate == trace.Delivered {
+			fates[l.Kind+" "+l.Outcome]++
+			if l.Ended < l.Time || l.Ended == l.Time && l.Outcome == trace.Delivered {
 				t.Errorf("a message that took no time: %+v", l)
 			}
 		}
@@ -117,14 +117,14 @@ func checkTraceIsComplete(t *testing.T, lines []trace.Line) {
 
 	for _, w := range []string{
 		trace.Client, trace.Forward, trace.Replicate, trace.Hint,
-		trace.HandOff, trace.Read, trace.Repair, trace.Entropy, trace.Ping,
+		trace.HandOff, trace.Read, trace.Repair, trace.AntiEntropy, trace.Ping,
 	} {
 		if what[w] == 0 {
 			t.Errorf("no message is a %q: %v", w, what)
 		}
 	}
 
-	for _, e := range []string{trace.Start, trace.Kill, trace.Pause, trace.Resume, trace.Cut, trace.Mend} {
+	for _, e := range []string{trace.Start, trace.Kill, trace.Pause, trace.Resume, trace.Block, trace.Unblock} {
 		if events[e] == 0 {
 			t.Errorf("nothing is a %q: %v", e, events)
 		}
@@ -164,7 +164,7 @@ func recordingChangesNothing(t *testing.T, o Options) {
 	again, _ := recordedCartLoad(t, o, true)
 	if !slices.EqualFunc(first, again, func(a, b trace.Line) bool {
 		return a.Time == b.Time && a.Ended == b.Ended && a.From == b.From && a.To == b.To &&
-			a.What == b.What && a.Call == b.Call && a.Fate == b.Fate
+			a.What == b.What && a.Call == b.Call && a.Outcome == b.Outcome
 	}) {
 		t.Errorf("one seed gave two traces, of %d and %d lines", len(first), len(again))
 	}

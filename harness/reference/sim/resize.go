@@ -91,7 +91,7 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 		v.released.Store(false)
 		v.wipes++
 		v.disk = c.emptyDisk(fmt.Sprintf("%s, wiped %d times", n, v.wipes))
-		c.recordEvent(trace.Disturb, n, "disk: emptied")
+		c.recordEvent(trace.FaultChange, n, "disk: emptied")
 		return nil
 	})
 }
@@ -101,7 +101,7 @@ func (c *Cluster) Keep(ctx context.Context, n harness.NodeID) error {
 	defer c.lockLifecycle()()
 	return c.withMachine(ctx, "keep an image of", n, func(_ *wire.Net, v *machine) error {
 		v.snapshot = v.disk.Image()
-		c.recordEvent(trace.Disturb, n, "disk: an image was kept")
+		c.recordEvent(trace.FaultChange, n, "disk: an image was kept")
 		return nil
 	})
 }
@@ -119,7 +119,7 @@ func (c *Cluster) Rewind(ctx context.Context, n harness.NodeID) error {
 		defer c.recordDiskChange(v)()
 
 		v.disk.Rewind(v.snapshot)
-		c.recordEvent(trace.Disturb, n, "disk: as it was when an image was kept")
+		c.recordEvent(trace.FaultChange, n, "disk: as it was when an image was kept")
 		return nil
 	})
 }

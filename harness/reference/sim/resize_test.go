@@ -12,9 +12,9 @@ import (
 
 func TestAddRemoveAndWipeMachines(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		lives := map[store.NodeID]Seams{}
+		lives := map[store.NodeID]NodeEnv{}
 		o := Options{Seed: 1, Nodes: 3}
-		o.Open = func(s Seams) (Process, error) {
+		o.Open = func(s NodeEnv) (Process, error) {
 			lives[s.ID] = s
 			return openToy(s)
 		}

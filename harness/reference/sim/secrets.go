@@ -37,7 +37,7 @@ const (
 	tokenlessCaller                  // has an empty token
 	callerWithNodeCert               // has the token, and the certificate of a node
 	callerWithClientCert             // has the token, and the certificate of a client
-	newcomer                         // this number and below: see [Cluster.Newcomers]
+	newcomer                         // this number and below: see [Cluster.UnconnectedOperators]
 )
 
 // secrets holds the certificates and the operator token of a cluster with real gRPC. They are real
@@ -152,7 +152,7 @@ func (s *secrets) serverOptions() (grpc.ServerOption, []grpc.UnaryServerIntercep
 	secret, err := credentials.OpenToken(s.path("token"))
 	guard := transport.Guard{Peers: []string{nodeCert}, Admins: []string{operatorCert}}
 	return grpc.Creds(source.Server(false)),
-		[]grpc.UnaryServerInterceptor{guard.Interceptor(), transport.ForBearers(secret.Admits)}, err
+		[]grpc.UnaryServerInterceptor{guard.Interceptor(), transport.RequireAdminToken(secret.Admits)}, err
 }
 
 // dialOptions returns the TLS and token options for the connections of a node or a client.
@@ -197,20 +197,20 @@ var _ harness.Rotator = (*Cluster)(nil)
 func (c *Cluster) Rotate(step harness.Rotation) error {
 	switch s := c.secrets; {
 	case s == nil:
-		return fmt.Errorf("only the cluster %s has certificates", WorldGRPC)
-	case step == harness.Issue:
+		return fmt.Errorf("only the cluster %s has certificates", BackendGRPC)
+	case step == harness.IssueCredentials:
 		return s.reissue()
-	case step == harness.Spoil:
+	case step == harness.EmptyCredentialFiles:
 		return errors.Join(os.Truncate(s.files(nodeCert).Key, 0), os.Truncate(s.path("token"), 0))
 	default:
 		return s.trustNextAuthority()
 	}
 }
 
-// Newcomers returns two unused client numbers for [Cluster.Conn]. Both are operators: the first
-// has the current certificate, and the second the previous one. The cluster must be running with
-// Options.Secure.
-func (c *Cluster) Newcomers() (present, former int) {
+// UnconnectedOperators returns two unused client numbers for [Cluster.Conn]. Both are operators:
+// the first has the current certificate, and the second the previous one. The cluster must be
+// running with Options.Secure.
+func (c *Cluster) UnconnectedOperators() (present, former int) {
 	s := c.secrets
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -219,9 +219,9 @@ func (c *Cluster) Newcomers() (present, former int) {
 	return present, present - 1
 }
 
-// Strangers returns the client numbers, for [Cluster.Conn], of clients that have only one of an
-// operator's two credentials (certificate and token).
-func (c *Cluster) Strangers() []int {
+// UnauthorizedClients returns the client numbers, for [Cluster.Conn], of clients that have only one
+// of an operator's two credentials (certificate and token).
+func (c *Cluster) UnauthorizedClients() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 // the options that the simulation does not: N, R, W, intervals and limits. Writers share syncs
 // (group commit), as in the daemon.
 func Store(configure func(*node.Config)) Open {
-	return func(s Seams) (Process, error) {
+	return func(s NodeEnv) (Process, error) {
 		c := node.Config{Rand: s.Rand, ShareSyncs: true, NoTableStats: true, Yield: delayWokenWriter}
 		if configure != nil {
 			configure(&c)
@@ -30,7 +30,7 @@ func Store(configure func(*node.Config)) Open {
 		clocks := pausingClocks{s}
 		c.Clock, c.Now, c.AdmissionNow = clocks, clocks.monotonic, s.Now
 		c.Peers = s.Peers
-		c.Logger, c.OnDamage = s.Logger, s.Again
+		c.Logger, c.OnDamage = s.Logger, s.RequestRestart
 		c.OnDrain, c.OnMembers = s.OnDrain, s.OnMembers
 
 		n, err := node.Open(c)
@@ -44,7 +44,7 @@ func Store(configure func(*node.Config)) Open {
 // pausingClocks are the clocks of a node, which it cannot read while it is paused. Go's timers
 // cannot be stopped, but the goroutine that one of them wakes stops as soon as it reads a clock,
 // uses the disk or makes a call.
-type pausingClocks struct{ seams Seams }
+type pausingClocks struct{ seams NodeEnv }
 
 // Now returns the wall time.
 func (c pausingClocks) Now() time.Time {
@@ -67,7 +67,7 @@ func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {
 	if o.Wire.MessageBytesMax == 0 {
 		o.Wire.MessageBytesMax = rpc.MessageSizeBytesMax
 	}
-	o.Wire.Unsent = rpc.NotSent
-	o.Wire.Unsteady = storepb.Admin_Backup_FullMethodName // its size depends on compactions
+	o.Wire.MarkNotSent = rpc.NotSent
+	o.Wire.UnhashedMethod = storepb.Admin_Backup_FullMethodName // its size depends on compactions
 	return New(o)
 }

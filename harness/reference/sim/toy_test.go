@@ -19,14 +19,14 @@ import (
 // in the simulation (docs/dev/SIMULATION.md).
 type toyNode struct {
 	storepb.UnimplementedPeerServer
-	seams Seams
+	seams NodeEnv
 	kv    storage.KV
 	ctx   context.Context
 	stop  context.CancelFunc
 	work  sync.WaitGroup
 }
 
-func openToy(s Seams) (Process, error) {
+func openToy(s NodeEnv) (Process, error) {
 	kv, err := storage.OpenPebble(storage.PebbleOptions{FS: s.FS, Dir: s.Dir})
 	if err != nil {
 		return nil, err

@@ -45,7 +45,7 @@ func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string
 	total := acked.Count()
 	// Unusual keys are not remembered: each run determines their encoding again, so a later run
 	// might not find them. Nor are keys that may rightly have been on only one replica.
-	mayStayStale := w.Terms.Repair == harness.RepairNever && !w.Terms.Promise.HasQuorum()
+	mayStayStale := w.Terms.Repair == harness.RepairNever && !w.Terms.Model.HasQuorum()
 	if total == 0 || w.Terms.Traffic.UnusualKeys || mayStayStale {
 		return
 	}

@@ -54,7 +54,7 @@ func (f *keyReader) narrowHistory(keys []string, perKey bool) (*batch.History, f
 // unconvergedKeys returns the keys that have not converged according to the workload.
 func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
 	w := f.opts.Workload
-	h, isAboutKeys, err := f.narrowHistory(keys, w.UnsettledPerKey)
+	h, isAboutKeys, err := f.narrowHistory(keys, w.UnconvergedPerKey)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]strin
 		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
 	}
 	selected := h.Map(func(lines []harness.Op) []harness.Op { return harness.Select(lines, keep) })
-	if !h.InMemory() && !w.UnsettledPerKey {
+	if !h.InMemory() && !w.UnconvergedPerKey {
 		lines, err := h.Select(keep).All()
 		if err != nil {
 			return nil, err
@@ -80,7 +80,7 @@ func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]strin
 	unsettled := make(map[string]bool)
 	for lines := range selected.Batches() {
 		if err := panics.Catch(func() error {
-			for _, key := range w.Unsettled(ctx, lines) {
+			for _, key := range w.UnconvergedKeys(ctx, lines) {
 				unsettled[strings.Clone(key)] = true
 			}
 			return nil

@@ -16,7 +16,7 @@ import (
 
 // findNonServingMembers returns a report for each member that does not serve after the final reads.
 func (r *phase) findNonServingMembers(ctx context.Context) map[harness.NodeID]nodestate.Report {
-	if harness.Simulated(r.opts.Plan.World) {
+	if harness.Simulated(r.opts.Plan.Backend) {
 		return nil
 	}
 

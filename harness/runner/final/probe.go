@@ -51,7 +51,7 @@ func (p *probe) beginRound() {
 // stopWaiting moves the deadline to now, because the store will not recover.
 func (p *probe) stopWaiting() { p.next.Deadline = min(p.next.Deadline, p.phase.Now()) }
 
-func (p *probe) status() nodestate.Status { return nodestate.Judge(p.attempts) }
+func (p *probe) status() nodestate.Status { return nodestate.DecideProbe(p.attempts) }
 
 func (p *probe) lastAttempt() nodestate.Attempt { return p.attempts[len(p.attempts)-1] }
 

@@ -106,7 +106,7 @@ func (r *phase) readUntilConverged(ctx context.Context, reader harness.ReplicaRe
 // of these keys again anyway.
 func (f *keyReader) mayRegress() bool {
 	_, asked := f.opts.Target.(harness.Quiescer)
-	return !asked && f.opts.Observed && f.opts.Workload.Unsettled != nil &&
+	return !asked && f.opts.Observed && f.opts.Workload.UnconvergedKeys != nil &&
 		len(f.opts.Plan.Schedule) > 0 && (!f.opts.Workload.WriteOnce || f.opts.Earlier == nil)
 }
 
@@ -200,7 +200,7 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 		}
 	}
 
-	if f.opts.Workload.Unsettled == nil {
+	if f.opts.Workload.UnconvergedKeys == nil {
 		return left, nil
 	}
 
@@ -226,7 +226,7 @@ func (f *keyReader) withoutHopelessKeys(ctx context.Context, keys []string) ([]s
 	}
 
 	w := f.opts.Workload
-	checksRecency := w.Rereads && w.Terms.Promise.HasQuorum()
+	checksRecency := w.Rereads && w.Terms.Model.HasQuorum()
 	if !checksRecency || len(keys) == 0 || f.Now() < f.unconvergedSince+convergenceTrendWaitMin ||
 		f.isPastSettleTime() {
 		return keys, nil

@@ -59,7 +59,7 @@ func (f *keyReader) takesRepeatedReads(n harness.NodeID) bool {
 // repeatAndCheckReads reads keys once more, and returns those that turn out not to have converged.
 func (f *keyReader) repeatAndCheckReads(ctx context.Context, keys []string) (wrong []string, err error) {
 	changed, err := f.repeatReads(ctx, keys)
-	if err != nil || len(changed) == 0 || f.opts.Workload.Unsettled == nil {
+	if err != nil || len(changed) == 0 || f.opts.Workload.UnconvergedKeys == nil {
 		return changed, err
 	}
 	return f.unconvergedKeys(ctx, changed)
@@ -160,7 +160,7 @@ func (f *keyReader) triggerReadRepair(ctx context.Context, keys []string) error 
 // happened to reach a stale replica. It returns the keys that had a new answer.
 func (f *keyReader) collectAllAnswers(ctx context.Context, keys []string) (changed []string, err error) {
 	// A checker of the whole history, such as a user's, may look only at each node's last answer.
-	if len(keys) == 0 || !f.opts.Workload.UnsettledPerKey {
+	if len(keys) == 0 || !f.opts.Workload.UnconvergedPerKey {
 		return nil, nil
 	}
 

@@ -41,7 +41,7 @@ func (r *phase) settle(ctx context.Context) error {
 	// Trust quiescence to mean that replicas no longer change only in a simulation, because a real
 	// network may deliver a write late. Even there, some stores change replicas while quiescent.
 	busy := optional.TraitsOf(r.opts.Target).WritesWhenQuiescent
-	r.quiescent = reported && reason == "" && harness.Simulated(r.opts.Plan.World) && !busy
+	r.quiescent = reported && reason == "" && harness.Simulated(r.opts.Plan.Backend) && !busy
 	if reason != "" && op.Action == harness.AskQuiescent && !r.HasGivenUp() && !r.load.EndedEarly {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.opts.SettleLimit)
 	}
@@ -95,7 +95,7 @@ func (r *phase) awaitQuiescence(ctx context.Context) (last string, reported bool
 	for {
 		// A command of a third-party store may be slow.
 		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.opts.ConvergeLimit))
-		reason, err := q.Quiet(attempt, r.opts.Cluster, r.NodeStates().MayBeDown())
+		reason, err := q.PendingWork(attempt, r.opts.Cluster, r.NodeStates().MayBeDown())
 		cancel()
 		switch {
 		case err == nil && reason == "":

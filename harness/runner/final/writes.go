@@ -113,7 +113,7 @@ func (f writeProber) probeDeadline() time.Duration {
 
 // recoveryDeadline returns until when the last fault allows the store to reject requests.
 func (f writeProber) recoveryDeadline() time.Duration {
-	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.AllowedRecoveryTime(f.opts.Workload.Terms.Pace)
+	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.AllowedRecoveryTime(f.opts.Workload.Terms.TimeLimits)
 }
 
 // newProbeWrite returns a write for node n. The write has a new key if possible, because a store

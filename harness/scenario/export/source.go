@@ -236,7 +236,7 @@ func (p *printer) request(r request) string {
 
 // injection returns the simplest call that injects a fault.
 func (p *printer) injection(f harness.Fault) string {
-	isolating := grudge.Off(p.nodes, f.Nodes)
+	isolating := grudge.LinksAcross(p.nodes, f.Nodes)
 	isolates := len(f.Links) == 0 || len(f.Links) == len(isolating) &&
 		!slices.ContainsFunc(f.Links, func(l harness.Link) bool { return !slices.Contains(isolating, l) })
 

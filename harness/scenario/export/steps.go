@@ -147,7 +147,7 @@ func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (dr
 	d.steps = withFillerWrites(p, d.steps)
 
 	if len(faults) > 0 {
-		d.rest = max(p.Terms.Pace.Notice, recoveryTime)
+		d.rest = max(p.Terms.TimeLimits.Notice, recoveryTime)
 	}
 	d.rounds = roundsFor(d)
 	d.hasFreshKeys = d.rounds > 1

@@ -12,7 +12,7 @@ import (
 )
 
 func thirdPartyPlan() harness.Plan {
-	return harness.Plan{Nodes: engine.NodeNames(3), Terms: harness.Terms{Promise: "eventual", Prefix: "run-"}}
+	return harness.Plan{Nodes: engine.NodeNames(3), Terms: harness.Terms{Model: "eventual", Prefix: "run-"}}
 }
 
 func put(n harness.NodeID) harness.Op { return harness.Op{F: harness.Put, Node: n, Key: "k"} }

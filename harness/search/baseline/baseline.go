@@ -154,7 +154,7 @@ func (p *preparation) buildError(err error) error {
 // startsNodes reports whether runs start containers from a description that this package can read.
 func (p *preparation) startsNodes() bool {
 	t := p.current
-	return len(t.Attach) == 0 && t.NodesAt+t.SSH == "" && p.There == nil && p.Store == nil &&
+	return len(t.Attach) == 0 && t.NodesAt+t.SSH == "" && p.ExternalNodes == nil && p.Store == nil &&
 		cmp.Or(t.Cluster, "docker") == "docker"
 }
 

@@ -161,7 +161,7 @@ func (s *builtStore) fingerprintCompose(ctx context.Context, project *docker.Pro
 			if file.Source != "" {
 				s.mounts = append(s.mounts, file.Source)
 			}
-			if file.Hollow != file.Target && (file.Source != "" || file.Content != "") {
+			if file.EmptyDir != file.Target && (file.Source != "" || file.Content != "") {
 				s.addInput(file.Target, file.Content)
 				hash := hashFiles(file.Source)
 				s.artifactIDs, s.programIDs = append(s.artifactIDs, hash), append(s.programIDs, hash)

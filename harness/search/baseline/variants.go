@@ -69,7 +69,8 @@ func (p *preparation) useSettings(list string) error {
 // the baseline.
 func (p *preparation) validateBaselineTest() error {
 	check := func(t engine.Test) error {
-		return launch.Check(context.Background(), launch.Job{Test: t, Env: launch.Env{Store: p.Store, There: p.There}})
+		return launch.Check(context.Background(),
+			launch.Job{Test: t, Env: launch.Env{Store: p.Store, ExternalNodes: p.ExternalNodes}})
 	}
 	if err := check(p.Apply(p.current)); err != nil && check(p.current) == nil {
 		return err

@@ -30,7 +30,7 @@ type Tally struct {
 }
 
 func (t *Tally) add(res harness.Result, expected bool, took time.Duration) {
-	t.Version, t.Guarantee = res.Plan.Terms.Version, res.Plan.Terms.Says
+	t.Version, t.Guarantee = res.Plan.Terms.Version, res.Plan.Terms.Guarantee
 	t.Runs++
 	t.Seconds = append(t.Seconds, int(took.Round(time.Second).Seconds()))
 	if expected {

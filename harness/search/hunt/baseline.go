@@ -97,8 +97,8 @@ func (p *Part) applyComparisons(compared []Group) {
 func (g *Group) copyComparison(from Group) {
 	g.Comparison = from.Comparison
 	if from.First.Run != "" {
-		g.First, g.Says, g.Caveat = from.First, from.Says, from.Caveat
-		g.Unsure = g.Unsure && from.Unsure
+		g.First, g.Problem, g.Caveat = from.First, from.Problem, from.Caveat
+		g.MayHaveOtherCause = g.MayHaveOtherCause && from.MayHaveOtherCause
 	}
 }
 
@@ -107,9 +107,9 @@ func (g *Group) copyComparison(from Group) {
 // the new failures that were never compared as undecided.
 func (r *Result) tallyAgainstBaseline() Tally {
 	t := r.Tally
-	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
+	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.EndedEarly, 0
 	if t.Grid.hasPassedWorkload() { // a check that no build can decide leaves the other checks valid
-		t.Known += t.Thin
+		t.Known += t.LackingCoverage
 	}
 
 	// An old bug can keep every run from checking a claim. The report warns of such a claim.

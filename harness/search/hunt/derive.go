@@ -42,7 +42,7 @@ func replayLog[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 			e.Finding, e.Extra = new(OnlyFailures(*e.Finding, "runs that were repeated")), true
 		case excused[i]:
 			e.Finding = new(*e.Finding)
-			e.Finding.Thin = true
+			e.Finding.LacksCoverage = true
 		}
 		p.applyEntry(e)
 	}
@@ -103,18 +103,18 @@ func (p *Part) applyRun(e Entry, f Finding) {
 
 	var names []string
 	for _, g := range f.Failures {
-		g.Count, g.After, g.Says = 1, f.After, truncateUTF8(g.Says, descriptionBytesMax)
+		g.Count, g.After, g.Problem = 1, f.After, truncateUTF8(g.Problem, descriptionBytesMax)
 		mergeIntoGroups(&p.Groups, g)
 		names = append(names, g.Kind.String())
 	}
 
-	if f.Verdict == harness.Unknown && names == nil && (!e.Extra || e.Provisional) && !f.Thin {
+	if f.Verdict == harness.Unknown && names == nil && (!e.Extra || e.Provisional) && !f.LacksCoverage {
 		mergeIntoGroups(&p.Groups, Group{
-			Kind:  Kind{End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n"))},
-			Count: 1,
-			First: Example{e.Seed, f.Repeat, f.Run},
-			After: f.After,
-			Says:  truncateUTF8("UNKNOWN: "+strings.Join(f.Reasons, "; "), descriptionBytesMax),
+			Kind:    Kind{End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n"))},
+			Count:   1,
+			First:   Example{e.Seed, f.Repeat, f.Run},
+			After:   f.After,
+			Problem: truncateUTF8("UNKNOWN: "+strings.Join(f.Reasons, "; "), descriptionBytesMax),
 		})
 	}
 

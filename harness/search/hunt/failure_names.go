@@ -14,15 +14,18 @@ import (
 // the run is added to its part.
 func GroupOf(f failure.Failure, first Example) Group {
 	g := Group{
-		Kind:    Kind{End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site, Name: f.Name},
-		First:   first,
-		Says:    strings.Join(label.ExplanationStart(f.Anomaly), "\n"),
-		Caveat:  f.Caveat(),
-		Unsure:  f.Unsure,
-		Beside:  f.Beside,
-		Size:    f.Size,
-		Harm:    truncateUTF8(f.Harm, descriptionBytesMax),
-		Aliases: f.Aliases,
+		Kind: Kind{
+			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
+			Name: f.Name,
+		},
+		First:             first,
+		Problem:           strings.Join(label.ExplanationStart(f.Anomaly), "\n"),
+		Caveat:            f.Caveat(),
+		MayHaveOtherCause: f.Unsure,
+		SameCauseAs:       f.Beside,
+		Size:              f.Size,
+		Harm:              truncateUTF8(f.Harm, descriptionBytesMax),
+		Aliases:           f.Aliases,
 
 		Question: f.Question,
 	}
@@ -57,8 +60,8 @@ func (p Plan) EarlierNames(g Group) []string {
 		names = append(names, failure.NameWithWorkload(g.Name, ""))
 	}
 
-	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
-		if p.Also[name] == g.Name {
+	for _, name := range slices.Sorted(maps.Keys(p.KnownAliases)) {
+		if p.KnownAliases[name] == g.Name {
 			names = append(names, name, failure.NameWithWorkload(name, ""))
 		}
 	}

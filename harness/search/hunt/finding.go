@@ -20,8 +20,8 @@ type Finding struct {
 	// virtual time from the start of the load to the end of the run
 	Virtual time.Duration `json:"virtual"`
 
-	Thin    bool     `json:"thin,omitempty"`    // see harness.Result
-	Missing []string `json:"missing,omitempty"` // required events that did not happen
+	LacksCoverage bool     `json:"thin,omitempty"`    // see harness.Result
+	Missing       []string `json:"missing,omitempty"` // required events that did not happen
 	// Required events that happened, as "workload: event".
 	Seen []string `json:"seen,omitempty"`
 
@@ -45,9 +45,9 @@ type Finding struct {
 	Record Record                `json:"record,omitzero"`
 
 	// The failures of an invalid run. A group without a name stands for an undecided result.
-	Failures []Group `json:"failures,omitempty"`
-	Known    bool    `json:"known,omitempty"` // all named failures are in Plan.Known
-	Cut      bool    `json:"cut,omitempty"`   // the hunt ended the run before it had a verdict
+	Failures   []Group `json:"failures,omitempty"`
+	Known      bool    `json:"known,omitempty"` // all named failures are in Plan.Known
+	EndedEarly bool    `json:"cut,omitempty"`   // the hunt ended the run before it had a verdict
 
 	// The time that the hunt had used when the run ended. Runs overlap, so this is not the sum of
 	// the durations of the runs so far.
@@ -59,14 +59,14 @@ type Finding struct {
 // seeds together. A run on real nodes, recognized by its Tried rows, keeps the verdict that its own
 // report shows.
 func (f Finding) countsAsValid() bool {
-	return f.Verdict == harness.Valid || f.Thin && len(f.Tried) == 0
+	return f.Verdict == harness.Valid || f.LacksCoverage && len(f.Tried) == 0
 }
 
 // FindingOf summarizes a run. lines is the length of its history.
 func FindingOf(res harness.Result, lines int) Finding {
 	f := Finding{
-		Verdict: res.Verdict, Control: res.Plan.MustFind(), Reasons: res.Reasons, Lines: lines,
-		Thin: res.Thin,
+		Verdict: res.Verdict, Control: res.Plan.ExpectsViolation(), Reasons: res.Reasons, Lines: lines,
+		LacksCoverage: res.Thin,
 	}
 
 	for _, e := range res.Events {

@@ -14,9 +14,9 @@ import (
 // die, but do not notice results that are lost afterwards.
 const dispatchRoundsMax = 3
 
-// Elsewhere runs parts on other machines, and passes each encoded result to keep, one at a time.
+// RemoteRunner runs parts on other machines, and passes each encoded result to keep, one at a time.
 // Results may get lost. It stops at the first error from keep.
-type Elsewhere func(ctx context.Context, numbers []int, keep func([]byte) error) error
+type RemoteRunner func(ctx context.Context, numbers []int, keep func([]byte) error) error
 
 // ChoosePartCount chooses the number of parts for a hunt in which a worker that dies loses the
 // results of its whole part. To limit that loss, a part has at most 1,000 seeds, unless that needs
@@ -28,7 +28,7 @@ func ChoosePartCount(seeds int) int {
 
 // RunMissingParts runs the parts that are not yet complete in dir, and saves them there. A part
 // whose result never arrives is not an error: [Merge] reports it as missing.
-func RunMissingParts(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any)) error {
+func RunMissingParts(ctx context.Context, dir string, plan Plan, play RemoteRunner, say func(string, ...any)) error {
 	c := partCollector{dir: dir, referencePart: Part{Plan: plan}, done: map[int]bool{}, progressf: say}
 	c.lines = campaign.NewProgressBackoff()
 	for range dispatchRoundsMax {

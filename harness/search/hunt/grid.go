@@ -151,7 +151,7 @@ func gridColumnsFor(res harness.Result) []string {
 			continue
 		}
 		injected = true
-		if !r.Evidence.Proven() {
+		if !r.Evidence.IsVerified() {
 			continue
 		}
 		verified = append(verified, failure.FaultKind(r.Fault))

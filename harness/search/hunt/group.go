@@ -41,13 +41,15 @@ func (k Kind) String() string {
 	}
 	words := []string{k.End, label.Checker(k.Checker), anomalykind.Singular(k.What), k.Site}
 	if k.End == "found" {
-		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
+		words[0] = harness.Plan{Control: true}.VerdictText(harness.Invalid)
 	}
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), ": ")
 }
 
-// Judged reports whether runs of this kind produced a verdict, and did not crash or hang.
-func (k Kind) Judged() bool { return slices.Contains([]string{"invalid", "found", "unknown"}, k.End) }
+// HasVerdict reports whether runs of this kind produced a verdict, and did not crash or hang.
+func (k Kind) HasVerdict() bool {
+	return slices.Contains([]string{"invalid", "found", "unknown"}, k.End)
+}
 
 // A Group is a set of seeds that failed in the same way. In a simulation, each seed that is not
 // valid belongs to one group. On real nodes a run can have several failures, and its seed then
@@ -56,12 +58,12 @@ type Group struct {
 	Kind
 	Count   int      `json:"count"`
 	First   Example  `json:"first"`
-	Says    string   `json:"says"`              // the problem of the first seed
+	Problem string   `json:"says"`              // the problem of the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that the part had used when the group's first seed was counted.
 	After time.Duration `json:"after,omitempty"`
 	// A kind of fault that the name does not mention may be the cause.
-	Unsure bool `json:"unsure,omitempty"`
+	MayHaveOtherCause bool `json:"unsure,omitempty"`
 	// Why the first run does not show the fault in the name, see [failure.Failure.Caveat].
 	Caveat string `json:"caveat,omitempty"`
 	// The sorted workloads that have shown the failure, see [failure.Instance.Scope].
@@ -69,7 +71,7 @@ type Group struct {
 	// For a crash, the less exact forms of Site.
 	Aliases []string `json:"aliases,omitempty"`
 	// The name of another failure that probably has the same cause.
-	Beside string `json:"beside,omitempty"`
+	SameCauseAs string `json:"beside,omitempty"`
 	// On real nodes: the most violations that one run has had.
 	Size int `json:"size,omitempty"`
 	// What that run has suffered, see [failure.Instance].
@@ -171,8 +173,8 @@ func (g *Group) merge(more Group) {
 	if g.Count == 0 && more.Count > 0 { // g is from an earlier hunt, and has no example
 		*g, more = more, *g
 	}
-	g.Unsure = g.Unsure && (more.Unsure || more.Count == 0)
-	g.Beside = cmp.Or(g.Beside, more.Beside)
+	g.MayHaveOtherCause = g.MayHaveOtherCause && (more.MayHaveOtherCause || more.Count == 0)
+	g.SameCauseAs = cmp.Or(g.SameCauseAs, more.SameCauseAs)
 	if more.Count > 0 && more.Question == nil {
 		g.Question = nil
 	}
@@ -205,7 +207,7 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := mergeIntoGroups(&p.Groups, Group{
-		Kind: classifyOutcome(o), Count: 1, First: seed, Says: truncateUTF8(remark, descriptionBytesMax),
+		Kind: classifyOutcome(o), Count: 1, First: seed, Problem: truncateUTF8(remark, descriptionBytesMax),
 	})
 	if g.Count == 1 && p.Plan.Target != "" {
 		g.After = after
@@ -228,7 +230,7 @@ func (p *Part) countRunInGroups(failures []Group, after time.Duration) *Group {
 	})
 
 	for _, f := range failures {
-		f.Count, f.After, f.Says = 1, after, truncateUTF8(f.Says, descriptionBytesMax)
+		f.Count, f.After, f.Problem = 1, after, truncateUTF8(f.Problem, descriptionBytesMax)
 		g := mergeIntoGroups(&p.Groups, f)
 		before, _ := p.Plan.SeenBefore(*g)
 		wanted := p.Plan.Known[g.Name] == "" || before.Shrinks > 0 && !unseen
@@ -259,7 +261,7 @@ func (p *Part) renameShrunkGroups() {
 			g.Caveat = "The name describes the smallest run. This example is from the first run, " +
 				"which had other faults."
 		}
-		g.Beside = cmp.Or(names[g.Beside], g.Beside)
+		g.SameCauseAs = cmp.Or(names[g.SameCauseAs], g.SameCauseAs)
 		mergeIntoGroups(&p.Groups, g)
 	}
 }

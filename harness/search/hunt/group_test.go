@@ -22,7 +22,7 @@ func TestRunCountsUnderEachFailureAndOnlyNewOnesFail(t *testing.T) {
 		}
 	}
 
-	add(seeds.Outcome{End: seeds.Passed}, Finding{Cut: true}, harness.Unknown)
+	add(seeds.Outcome{End: seeds.Passed}, Finding{EndedEarly: true}, harness.Unknown)
 	add(seeds.Outcome{End: seeds.Failed}, Finding{Known: true}, harness.Valid, "a")
 	add(seeds.Outcome{End: seeds.Failed}, Finding{Known: true}, harness.Unknown, "a", "")
 	add(seeds.Outcome{End: seeds.Failed}, Finding{}, harness.Invalid, "a", "b", "c")

@@ -88,7 +88,7 @@ func Merge(dir string, unknownOK bool) (Result, error) {
 	}
 
 	r.Done = len(counted) - len(unfinished)
-	r.setVerdict(Rules{unknownOK, r.Plan.Least})
+	r.setVerdict(Rules{unknownOK, r.Plan.SeedsPerEventMin})
 	return r, nil
 }
 
@@ -118,7 +118,7 @@ func (r *Result) listParts(dir string) (files []partFile, hunt Part, err error) 
 			return nil
 		}
 
-		files = append(files, partFile{name, p.Number, p.Left(), len(p.Unshrunk())})
+		files = append(files, partFile{name, p.Number, p.RemainingSeeds(), len(p.Unshrunk())})
 		id := p.Plan.Name(p.Build)
 		if votes[id]++; votes[id] > most {
 			hunt, most = p, votes[id]
@@ -155,7 +155,7 @@ func (r *Result) addPart(p Part) {
 }
 
 func (r *Result) setVerdict(rules Rules) {
-	if never := r.Tally.Never(rules); len(never) > 0 {
+	if never := r.Tally.MissingEvents(rules); len(never) > 0 {
 		r.addProblem("required events that happened in no seed: %s", strings.Join(never, "; "))
 	}
 

@@ -63,8 +63,8 @@ func UncountedSeeds(p Part) iter.Seq[uint64] {
 	}
 }
 
-// Left returns how many seeds are still to be run.
-func (p Part) Left() int {
+// RemainingSeeds returns how many seeds are still to be run.
+func (p Part) RemainingSeeds() int {
 	_, count := p.Plan.Share(p.Number)
 	if p.isSearchBudgetSpent() {
 		return min(0, count-p.Tally.Seeds)
@@ -73,7 +73,7 @@ func (p Part) Left() int {
 }
 
 // Done reports whether nothing is left to run or to shrink.
-func (p Part) Done() bool { return !p.Running && p.Left() == 0 && len(p.Unshrunk()) == 0 }
+func (p Part) Done() bool { return !p.Running && p.RemainingSeeds() == 0 && len(p.Unshrunk()) == 0 }
 
 // Unshrunk returns the samples that still have to be shrunk, by seed.
 func (p Part) Unshrunk() map[uint64]*Sample {
@@ -96,7 +96,7 @@ func (p Part) Validate() error {
 	if p.Number < 0 || p.Number >= p.Plan.Parts {
 		return fmt.Errorf("--part %d: want 0 to %d", p.Number, p.Plan.Parts-1)
 	}
-	if p.Tally.Seeds < len(p.Ahead) || p.Left() < 0 {
+	if p.Tally.Seeds < len(p.Ahead) || p.RemainingSeeds() < 0 {
 		return fmt.Errorf("part %d: invalid seed count %d", p.Number, p.Tally.Seeds)
 	}
 	return nil
@@ -119,7 +119,8 @@ func (p Part) Encode() []byte {
 	return data
 }
 
-// Decode is the reverse of [Part.Encode]. An error is [campaign.ErrDamaged] or [campaign.ErrOtherCampaign].
+// Decode is the reverse of [Part.Encode]. An error is [campaign.ErrDamaged] or
+// [campaign.ErrOtherCampaign].
 func Decode(data []byte) (Part, error) {
 	var p Part
 	if err := campaign.Decode(data, &p); err != nil {

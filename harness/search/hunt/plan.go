@@ -22,9 +22,9 @@ type Plan struct {
 	Seeds int    `json:"seeds"`
 	Parts int    `json:"parts"`
 	// how many failures per group each part shrinks, to classify them by Shape
-	Shrink int      `json:"shrink"`
-	Flags  []string `json:"flags"` // the flags that determine a seed's test
-	Least  int      `json:"least"` // see Rules; derived from Flags
+	Shrink           int      `json:"shrink"`
+	Flags            []string `json:"flags"` // the flags that determine a seed's test
+	SeedsPerEventMin int      `json:"least"` // see Rules; derived from Flags
 
 	Target string `json:"target,omitempty"` // the store on real nodes, with its version
 	// real time for each part, with shrinking; 0: no limit
@@ -46,7 +46,7 @@ type Plan struct {
 	Known     map[string]string `json:"known,omitempty"`
 	KnownFile string            `json:"known_file,omitempty"`
 	// For each further name of a known failure, its name in Known.
-	Also map[string]string `json:"also,omitempty"`
+	KnownAliases map[string]string `json:"also,omitempty"`
 	// The failures of earlier hunts, by name. The parts of a hunt need not agree on this field.
 	Earlier map[string]Seen `json:"earlier,omitempty"`
 	// Image identifies the store's image and settings in this hunt, and EarlierImage those in the
@@ -123,7 +123,7 @@ func (p Plan) identity() []string {
 	for _, name := range slices.Sorted(maps.Keys(p.Known)) {
 		args = append(args, "(known: "+name+")")
 	}
-	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
+	for _, name := range slices.Sorted(maps.Keys(p.KnownAliases)) {
 		args = append(args, "(also: "+name+")")
 	}
 	return args

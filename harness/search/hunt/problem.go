@@ -31,7 +31,7 @@ func describeDivergence(o seeds.Outcome) string {
 func describeFailure(o seeds.Outcome) string {
 	switch o.End {
 	case seeds.Passed:
-		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.Thin && !f.Cut {
+		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.LacksCoverage && !f.EndedEarly {
 			return "UNKNOWN: " + strings.Join(f.Reasons, "; ")
 		}
 		return ""
@@ -40,7 +40,7 @@ func describeFailure(o seeds.Outcome) string {
 			return "COULD NOT BE RUN: " + o.Report.Error
 		}
 		f := decodeFinding(o)
-		return strings.ToUpper(harness.Plan{Control: f.Control}.Word(harness.Invalid)) + ": " +
+		return strings.ToUpper(harness.Plan{Control: f.Control}.VerdictText(harness.Invalid)) + ": " +
 			strings.Join(f.Reasons, "; ")
 	case seeds.Diverged:
 		return ""

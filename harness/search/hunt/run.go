@@ -19,11 +19,11 @@ type Workers func(ctx context.Context, order iter.Seq[uint64], done func(seeds.O
 
 // Options say how a part is run. All are required.
 type Options struct {
-	Play   Workers // runs seeds; each outcome's data is a [Finding]
-	Shrink Workers // shrinks seeds; each outcome's data is a [Smallest]
-	Repeat func(seed uint64) string
-	Save   func(Part) error
-	Say    func(format string, args ...any) // prints a line of progress
+	Run       Workers // runs seeds; each outcome's data is a [Finding]
+	Shrink    Workers // shrinks seeds; each outcome's data is a [Smallest]
+	Repeat    func(seed uint64) string
+	Save      func(Part) error
+	Progressf func(format string, args ...any) // prints a line of progress
 }
 
 // RunPart runs or resumes a part until it is done or ctx ends. It first runs the seeds, then
@@ -38,14 +38,14 @@ func RunPart(ctx context.Context, p *Part, o Options) error {
 		return nil
 	}
 
-	o.Say("  shrinking %d of the failures", len(open))
+	o.Progressf("  shrinking %d of the failures", len(open))
 	err := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
 			open[out.Seed].Smallest = decodeShrinkReport(out)
 			p.Took += out.Took
-			o.Say("  seed %d: %s", out.Seed, open[out.Seed].Shape)
+			o.Progressf("  seed %d: %s", out.Seed, open[out.Seed].Shape)
 			return true
 		},
 		Save: func() error { return o.Save(*p) },
@@ -70,7 +70,7 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 	early := map[uint64]seeds.Outcome{}
 	add := func(out seeds.Outcome) {
 		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
-			o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
+			o.Progressf("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
 		}
 		p.markCounted(out.Seed, next)
 		next = p.nextSeed()
@@ -78,7 +78,7 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 
 	c := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: UncountedSeeds(*p),
-		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Play),
+		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Run),
 		Tally: func(out seeds.Outcome) bool {
 			if p.Plan.Target != "" {
 				add(out)
@@ -96,10 +96,10 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 		},
 		Save: func() error { return o.Save(*p) },
 		Progress: func() {
-			o.Say("  %d of %s, %d failed", p.Tally.Seeds, story.Count(count, "seed", "seeds"), p.Tally.Failures)
+			o.Progressf("  %d of %s, %d failed", p.Tally.Seeds, story.Count(count, "seed", "seeds"), p.Tally.Failures)
 		},
 	}
-	if p.Left() == 0 {
+	if p.RemainingSeeds() == 0 {
 		c.Tests = campaign.Range(next, 0)
 	}
 	return c

@@ -57,20 +57,20 @@ func outOfOrderWorkers(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
 func testOptions(seed uint64, do func(uint64) seeds.Outcome) Options {
 	r := rand.New(rand.NewPCG(seed, 0))
 	return Options{
-		Play: outOfOrderWorkers(r, do),
+		Run: outOfOrderWorkers(r, do),
 		Shrink: outOfOrderWorkers(r, func(seed uint64) seeds.Outcome {
 			return outcomeWithReport(seed, seeds.Passed, Smallest{Shape: fmt.Sprint("shape ", seed%2)})
 		}),
-		Repeat: func(seed uint64) string { return fmt.Sprint("test --seed ", seed) },
-		Save:   func(Part) error { return nil },
-		Say:    func(string, ...any) {},
+		Repeat:    func(seed uint64) string { return fmt.Sprint("test --seed ", seed) },
+		Save:      func(Part) error { return nil },
+		Progressf: func(string, ...any) {},
 	}
 }
 
 func runPart(t testing.TB, p Part, o Options) Part {
 	t.Helper()
 	if err := RunPart(t.Context(), &p, o); err != nil || !p.Done() {
-		t.Fatalf("got %v, and %d seeds are left; want the part done", err, p.Left())
+		t.Fatalf("got %v, and %d seeds are left; want the part done", err, p.RemainingSeeds())
 	}
 	return p
 }
@@ -98,8 +98,8 @@ func TestPartResumesFromEveryCheckpoint(t *testing.T) {
 			}
 			begin := time.Now()
 			got := runPart(t, p, testOptions(uint64(i), slowBuggyOutcome))
-			if n := int(time.Since(begin).Seconds()); n != p.Left() {
-				t.Errorf("played %d seeds, but %d were left", n, p.Left())
+			if n := int(time.Since(begin).Seconds()); n != p.RemainingSeeds() {
+				t.Errorf("played %d seeds, but %d were left", n, p.RemainingSeeds())
 			}
 			if !bytes.Equal(got.Encode(), want.Encode()) {
 				t.Errorf("from %s: got %s, want %s", data, got.Encode(), want.Encode())
@@ -125,7 +125,7 @@ func TestPartStopsWhenSavingFails(t *testing.T) {
 func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o, lines := testOptions(0, slowBuggyOutcome), 0
-		o.Say = func(string, ...any) { lines++ }
+		o.Progressf = func(string, ...any) { lines++ }
 		p := runPart(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
 		if size := len(p.Encode()); size > 1500 || lines > 70 {
 			t.Errorf("got %d bytes and %d lines, want at most 1500 and 70", size, lines)
@@ -150,7 +150,7 @@ func TestFailureCountsThoughItCannotBeShrunk(t *testing.T) {
 	o := testOptions(0, buggyOutcome)
 	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
 		return seeds.Outcome{Seed: seed, End: seeds.Hung}
-	}).Play
+	}).Run
 	g := runPart(t, Part{Plan: Plan{Seeds: 5, Parts: 1, Shrink: 1}}, o).Groups[0]
 	if g.Count != 1 || g.Shapes()[0].Size != "the search hung" {
 		t.Errorf("got %+v, want one run whose search hung", g)
@@ -162,7 +162,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 	var saved []byte
 	var ran []uint64
 	o.Save = func(p Part) error { saved = p.Encode(); return nil }
-	o.Play = func(_ context.Context, _ iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+	o.Run = func(_ context.Context, _ iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 		done(passingOutcome(0))
 		done(buggyOutcome(3))
 		return context.Canceled
@@ -174,7 +174,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 		t.Fatalf("got %+v, %v, %v; want a canceled part with one failure", p, err, unread)
 	}
 
-	o.Play = func(_ context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool) error {
+	o.Run = func(_ context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 		for seed := range all {
 			ran = append(ran, seed)
 			done(passingOutcome(seed))
@@ -197,7 +197,7 @@ func TestShrinkingRenamesAFailure(t *testing.T) {
 	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
 		data, _ := json.Marshal(Smallest{Shape: "kill", Rename: []string{names[1], ""}[seed]})
 		return seeds.Outcome{Seed: seed, Report: seeds.Report{Data: data}}
-	}).Play
+	}).Run
 	p := runPart(t, Part{Plan: Plan{Seeds: 2, Parts: 1, Shrink: 1, Target: "store"}}, o)
 	if len(p.Groups) != 1 || p.Groups[0].Name != names[1] || p.Groups[0].Count != 2 || !p.Done() {
 		t.Errorf("got %+v, want a finished part with 2 runs of %q", p, names[1])

@@ -16,18 +16,18 @@ type Tally struct {
 	Seeds   int `json:"seeds"`
 	Valid   int `json:"valid"` // in simulation, includes seeds that only lack required events
 	Unknown int `json:"unknown"`
-	// Thin counts the unknown runs on real nodes that only lack coverage: a required event, the
-	// check of a claim, or the effect of a fault. Other runs can provide that coverage, so these
-	// runs do not by themselves make the hunt's verdict unknown.
-	Thin     int `json:"thin,omitempty"`
-	Failures int `json:"failures"` // invalid, crashed, hung or diverged
-	Diverged int `json:"diverged"` // two runs of the seed gave different results
-	Found    int `json:"found"`    // failures except those that only diverged
-	Meant    int `json:"meant"`    // how many of Found were expected failures
+	// LackingCoverage counts the unknown runs on real nodes that only lack coverage: a required
+	// event, the check of a claim, or the effect of a fault. Other runs can provide that coverage,
+	// so these runs do not by themselves make the hunt's verdict unknown.
+	LackingCoverage  int `json:"thin,omitempty"`
+	Failures         int `json:"failures"` // invalid, crashed, hung or diverged
+	Diverged         int `json:"diverged"` // two runs of the seed gave different results
+	Found            int `json:"found"`    // failures except those that only diverged
+	ExpectedFailures int `json:"meant"`    // how many of Found were expected failures
 	// Known counts the runs that had only known failures, and Cut the runs that the hunt ended
 	// before they had a verdict. Neither count is included in Valid, Unknown or Failures.
-	Known int `json:"known,omitempty"`
-	Cut   int `json:"cut,omitempty"`
+	Known      int `json:"known,omitempty"`
+	EndedEarly int `json:"cut,omitempty"`
 	// Runs on real nodes that have no seed of their own, such as control runs and replays. Only
 	// their failures count.
 	Extra int `json:"extra,omitempty"`
@@ -54,8 +54,8 @@ type Tally struct {
 
 // Rules say how a verdict is derived from a tally.
 type Rules struct {
-	UnknownOK bool // unknown seeds do not make the verdict unknown
-	Least     int  // an event is reported as never seen only if at least this many seeds lack it
+	UnknownOK        bool // unknown seeds do not make the verdict unknown
+	SeedsPerEventMin int  // an event is reported as never seen only if at least this many seeds lack it
 }
 
 // Add counts a seed.
@@ -72,8 +72,8 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 	}
 
 	switch {
-	case f.Cut:
-		t.Cut++
+	case f.EndedEarly:
+		t.EndedEarly++
 	case f.Known && slices.ContainsFunc(f.Failures, func(g Group) bool { return g.Name == "" }):
 		t.Unknown++
 	case f.Known:
@@ -92,7 +92,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 			t.addEvents(f.Seen, nil)
 		}
 		if o.End == seeds.Failed && o.Report.Error == "" && !o.Differs && f.Control {
-			t.Meant++
+			t.ExpectedFailures++
 		}
 	}
 }
@@ -119,15 +119,15 @@ func (t *Tally) addEvents(seen, missing []string) {
 // each of them must then happen in at least one other seed.
 func (t *Tally) addNonFailingSeed(f Finding) {
 	t.addEvents(f.Seen, nil)
-	if f.Thin {
+	if f.LacksCoverage {
 		t.addEvents(nil, f.Missing)
 	}
 	switch {
 	case f.countsAsValid():
 		t.Valid++
-	case f.Thin:
+	case f.LacksCoverage:
 		t.Unknown++
-		t.Thin++
+		t.LackingCoverage++
 	default:
 		t.Unknown++
 	}
@@ -138,13 +138,13 @@ func (t *Tally) merge(u Tally) {
 	t.Seeds += u.Seeds
 	t.Valid += u.Valid
 	t.Unknown += u.Unknown
-	t.Thin += u.Thin
+	t.LackingCoverage += u.LackingCoverage
 	t.Failures += u.Failures
 	t.Diverged += u.Diverged
 	t.Found += u.Found
-	t.Meant += u.Meant
+	t.ExpectedFailures += u.ExpectedFailures
 	t.Known += u.Known
-	t.Cut += u.Cut
+	t.EndedEarly += u.EndedEarly
 	t.Extra += u.Extra
 	t.Virtual += u.Virtual
 	for e, n := range u.Missing {
@@ -163,24 +163,24 @@ func increment[N int | time.Duration](counts *map[string]N, key string, amount N
 	(*counts)[key] += amount
 }
 
-// Word formats the overall verdict and the number of failures for display.
-func (t Tally) Word(v harness.Verdict) (verdict, failures string) {
-	failures = story.Count(t.Failures-t.Meant, "failure", "failures")
-	if t.Meant > 0 {
-		failures += ", " + story.Count(t.Meant, "expected failure", "expected failures")
+// VerdictText formats the overall verdict and the number of failures for display.
+func (t Tally) VerdictText(v harness.Verdict) (verdict, failures string) {
+	failures = story.Count(t.Failures-t.ExpectedFailures, "failure", "failures")
+	if t.ExpectedFailures > 0 {
+		failures += ", " + story.Count(t.ExpectedFailures, "expected failure", "expected failures")
 	}
 	if t.Known > 0 && v == harness.Valid {
 		return "NO NEW FAILURE", failures
 	}
-	all := harness.Plan{Control: t.Meant == t.Failures}
-	return strings.ToUpper(all.Word(v)), failures
+	all := harness.Plan{Control: t.ExpectedFailures == t.Failures}
+	return strings.ToUpper(all.VerdictText(v)), failures
 }
 
-// Never lists the required events that happened in no seed.
-func (t Tally) Never(r Rules) []string {
+// MissingEvents lists the required events that happened in no seed.
+func (t Tally) MissingEvents(r Rules) []string {
 	var out []string
 	for _, e := range slices.Sorted(maps.Keys(t.Missing)) {
-		if t.Seen[e] == 0 && t.Missing[e] >= r.Least {
+		if t.Seen[e] == 0 && t.Missing[e] >= r.SeedsPerEventMin {
 			out = append(out, e)
 		}
 	}
@@ -193,8 +193,8 @@ func (t Tally) Verdict(r Rules, complete bool) harness.Verdict {
 	switch {
 	case t.Found > 0:
 		return harness.Invalid
-	case !complete, t.Diverged > 0, t.Valid+t.Known == 0, len(t.Never(r)) > 0,
-		t.Unknown > t.Thin && !r.UnknownOK,
+	case !complete, t.Diverged > 0, t.Valid+t.Known == 0, len(t.MissingEvents(r)) > 0,
+		t.Unknown > t.LackingCoverage && !r.UnknownOK,
 		slices.ContainsFunc(t.ClaimResults(), harness.ClaimResult.Missed) && !r.UnknownOK:
 		return harness.Unknown
 	}

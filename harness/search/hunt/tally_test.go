@@ -153,8 +153,8 @@ func TestRequiredEventsAreCheckedAcrossSeeds(t *testing.T) {
 				t.Errorf("%s: said %q, want no remark", c.name, said)
 			}
 		}
-		if got := tl.Verdict(Rules{}, true); got != c.want || len(tl.Never(Rules{})) != c.never {
-			t.Errorf("%s: got %s, %v never; want %s, %d", c.name, got, tl.Never(Rules{}), c.want, c.never)
+		if got := tl.Verdict(Rules{}, true); got != c.want || len(tl.MissingEvents(Rules{})) != c.never {
+			t.Errorf("%s: got %s, %v never; want %s, %d", c.name, got, tl.MissingEvents(Rules{}), c.want, c.never)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func FindingOfRealRun(res harness.Result) Finding {
 	}
 
 	for _, r := range res.Faults {
-		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
+		if r.Evidence.IsVerified() && failure.IsInjected(r.Fault) {
 			together := len(r.Fault.Nodes) > 1 || len(res.Plan.Nodes) == 1
 			f.Points.addEvidence(r.Evidence, together && r.Fault.Does(harness.KillsNodes) && r.Evidence.Idle == "")
 			f.Faults++

@@ -24,7 +24,7 @@ func TestBudgetKeepsAThirdForShrinking(t *testing.T) {
 			},
 			Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "kill"}}}, // not verified
 		}))
-		for p.Left() > 0 {
+		for p.RemainingSeeds() > 0 {
 			p.Add(seeds.Outcome{End: c.end, Took: time.Minute, Report: seeds.Report{Data: data}},
 				func(uint64) string { return "" })
 		}

@@ -12,7 +12,7 @@ import (
 
 func TestPageInABrowser(t *testing.T) {
 	dir := t.TempDir()
-	found := hunt.Group{Kind: hunt.Kind{What: browsertest.HostileText}, Count: 3, Says: browsertest.HostileText}
+	found := hunt.Group{Kind: hunt.Kind{What: browsertest.HostileText}, Count: 3, Problem: browsertest.HostileText}
 	err := WritePage(dir, hunt.Result{
 		Plan: hunt.Plan{Seeds: 10}, Verdict: harness.Invalid, Tally: hunt.Tally{Seeds: 10, Failures: 3},
 		Groups: []hunt.Group{found},

@@ -16,8 +16,8 @@ import (
 	"cartwheel/internal/plaintext"
 )
 
-// WriteJUnit is [report.WriteJUnit] for many seeds. Each group of failures is a test, and so are "all
-// seeds".
+// WriteJUnit is [report.WriteJUnit] for many seeds. Each group of failures is a test, and so are
+// "all seeds".
 func WriteJUnit(w io.Writer, r hunt.Result) error {
 	p, s := huntPage{r}, junit.New(cmp.Or(r.Plan.Target, huntTitle), r.Took)
 	for _, f := range append(p.Failures(), p.UnseenFailures()...) {
@@ -36,7 +36,7 @@ func WriteJUnit(w io.Writer, r hunt.Result) error {
 		ids := slices.DeleteFunc([]string{g.End, g.Checker, g.What, g.Site}, func(id string) bool {
 			return id == ""
 		})
-		s.Add(strings.Join(ids, ": "), class, p.DescribeFirstSeed(g), g.Says)
+		s.Add(strings.Join(ids, ": "), class, p.DescribeFirstSeed(g), g.Problem)
 	}
 
 	claims := p.Claims()
@@ -54,11 +54,12 @@ func WriteJUnit(w io.Writer, r hunt.Result) error {
 
 const huntTitle = "simulated seeds"
 
-// WriteMarkdown is [report.WriteMarkdownSummary] for many seeds. For real nodes it has what the terminal
-// shows, and folds the details of the first failure.
+// WriteMarkdown is [report.WriteMarkdownSummary] for many seeds. For real nodes it has what the
+// terminal shows, and folds the details of the first failure.
 func WriteMarkdown(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
-	answer := slices.Concat([]string{p.Label() + ": " + p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
+	answer := slices.Concat([]string{p.Label() + ": " + p.Headline(), story.With("next: ", p.Next())}, p.Scope(),
+		p.Warnings())
 
 	var failures []string
 	details := p.AcceptAllEntries()
@@ -70,7 +71,7 @@ func WriteMarkdown(w io.Writer, r hunt.Result) error {
 	for _, g := range p.UnnamedGroups() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Frequency(g))
 		if g.End == string(harness.Unknown) && g.Checker != "" {
-			line += ": " + g.Says
+			line += ": " + g.Problem
 		}
 		failures = append(failures, line)
 	}
@@ -84,7 +85,8 @@ func WriteMarkdown(w io.Writer, r hunt.Result) error {
 		body, details = body+report.MarkdownList(p.Remarks()), Text(r)+"\n"
 	} else {
 		body += report.MarkdownList(append([]string{p.effortSummary()}, p.briefRemarks()...))
-		details += p.unnamedFailuresText() + p.CoverageSummary() + "\n" + plaintext.PrefixLines("", report.LoggedEventsText(r.Tally.Logged))
+		details += p.unnamedFailuresText() + p.CoverageSummary() + "\n" +
+			plaintext.PrefixLines("", report.LoggedEventsText(r.Tally.Logged))
 	}
 	return report.WriteSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Label()), body, details)
 }

@@ -33,7 +33,8 @@ func (p huntPage) effortSummary() string {
 		return "finished no run of the search"
 	}
 
-	text := fmt.Sprintf("tried %s under %s", report.FormatCount(t.Operations, "successful operation", "successful operations"),
+	text := fmt.Sprintf("tried %s under %s",
+		report.FormatCount(t.Operations, "successful operation", "successful operations"),
 		report.FormatCount(t.Faults, "verified fault", "verified faults"))
 	if t.ShortFaults > 0 {
 		text += fmt.Sprintf(" (%s long, %s shorter than %v)",

@@ -157,8 +157,8 @@ func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained
 	// exit has only the exit status, which many bugs share.
 	doubtful := g.What == "unexplained-exit" || p.failureSizeWarning(g) != ""
-	if g.Says != "" && (f.Status != statusKnown || doubtful) {
-		f.Example = label.ExplanationStart(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
+	if g.Problem != "" && (f.Status != statusKnown || doubtful) {
+		f.Example = label.ExplanationStart(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Problem, "\n")})
 	}
 	return f
 }

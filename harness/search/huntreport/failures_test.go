@@ -230,7 +230,7 @@ func TestKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
 	expectNowhere(t, r, "at most 3", "not seen")
 
 	// The large run may belong to another name of the entry, which was as large before.
-	r.Groups[0].Size, r.Plan.Also = 941, map[string]string{"stale-read under power in unique": name}
+	r.Groups[0].Size, r.Plan.KnownAliases = 941, map[string]string{"stale-read under power in unique": name}
 	r.Plan.Earlier["stale-read under power"] = hunt.Seen{Size: 800}
 	expectNowhere(t, r, "saw at most", "not seen")
 }
@@ -249,7 +249,7 @@ func TestFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 func TestVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
 	r := huntOf("")
 	r.Verdict = harness.Unknown
-	r.Groups = []hunt.Group{{Kind: hunt.Kind{End: "unknown"}, Says: "the load ended; no key was read"}}
+	r.Groups = []hunt.Group{{Kind: hunt.Kind{End: "unknown"}, Problem: "the load ended; no key was read"}}
 	expectInOrder(t, r, "could not be checked: the load ended")
 	expectNowhere(t, r, "could not be checked: the load ended;")
 }
@@ -275,7 +275,8 @@ func TestUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 		}},
 		{"n1 did not start", "logs: out/runs/0/index.html", func(r *hunt.Result) {
 			r.Groups = []hunt.Group{{
-				Kind: hunt.Kind{End: "unknown"}, Says: "UNKNOWN: n1 did not start", First: hunt.Example{Run: "runs/0"},
+				Kind: hunt.Kind{End: "unknown"}, Problem: "UNKNOWN: n1 did not start",
+				First: hunt.Example{Run: "runs/0"},
 			}}
 		}},
 	} {
@@ -309,7 +310,7 @@ func TestReportSaysWhichCommitIsLastGood(t *testing.T) {
 func TestRunWithoutFaultsDoesNotNameCause(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
 	for i := range r.Groups {
-		r.Groups[i].Unsure = true
+		r.Groups[i].MayHaveOtherCause = true
 	}
 
 	expectNowhere(t, r, "is the likely cause")

@@ -18,7 +18,7 @@ func (p huntPage) failureNotes(g hunt.Group) []string {
 	case g.Count == 0:
 	case p.Plan.Known[g.Name] != "":
 		notes = []string{p.failureSizeWarning(g), p.inexactEntryNote(g), p.missingControlNote(g.Name)}
-		if g.Unsure {
+		if g.MayHaveOtherCause {
 			notes = append(notes, "This time the anomaly came only after faults, so it may be another bug.")
 		}
 	default:
@@ -53,7 +53,7 @@ func (p huntPage) failureSizeWarning(g hunt.Group) string {
 }
 
 func (p huntPage) knownFailures() failure.Known {
-	return failure.Known{Failures: p.Plan.Known, Also: p.Plan.Also}
+	return failure.Known{Failures: p.Plan.Known, Also: p.Plan.KnownAliases}
 }
 
 // inexactEntryNote says if the list has a crash only under a less exact name.
@@ -70,7 +70,7 @@ func (p huntPage) inexactEntryNote(g hunt.Group) string {
 func (p huntPage) missingControlNote(name string) string {
 	kinds := failure.Parse(name).Kinds
 	controlled := func(kind string) bool {
-		return p.Tally.Tried[hunt.FaultRowName(kind)].Runs < p.Tally.Seeds-p.Tally.Cut
+		return p.Tally.Tried[hunt.FaultRowName(kind)].Runs < p.Tally.Seeds-p.Tally.EndedEarly
 	}
 	other := func(kind string) bool { return !slices.Contains(kinds, kind) }
 	if len(kinds) == 0 || slices.ContainsFunc(kinds, controlled) ||
@@ -83,7 +83,7 @@ func (p huntPage) missingControlNote(name string) string {
 // otherCausesNote says if faults that the name does not mention may have caused the failure.
 func otherCausesNote(g hunt.Group) string {
 	switch {
-	case !g.Unsure:
+	case !g.MayHaveOtherCause:
 		return ""
 	case len(failure.Parse(g.Name).Kinds) == 0:
 		return "The run had faults, but nothing shows that the failure needs them."
@@ -109,7 +109,7 @@ func (p huntPage) unprovenFaultNote(g hunt.Group) string {
 		passes = max(passes, control.Passed)
 	}
 
-	if passes > 0 && (g.Unsure || g.Caveat != "") {
+	if passes > 0 && (g.MayHaveOtherCause || g.Caveat != "") {
 		return fmt.Sprintf("It probably needs a fault, since %s without faults passed, but no run has shown which.",
 			report.FormatCount(passes, "run", "runs"))
 	}

@@ -60,7 +60,7 @@ func (p huntPage) OtherFailures() []namedFailure {
 // failures stay as the user's list has grouped them.
 func (f namedFailure) describeRelation(other namedFailure) string {
 	tied := func(member namedFailure) bool {
-		return member.group.Beside == other.Name || other.group.Beside == member.Name
+		return member.group.SameCauseAs == other.Name || other.group.SameCauseAs == member.Name
 	}
 	isSameBug := func(member namedFailure) bool {
 		return member.Name == other.group.Comparison.SameAs || member.group.Comparison.SameAs == other.Name

@@ -30,7 +30,7 @@ func WritePage(dir string, r hunt.Result) error {
 type huntPage struct{ hunt.Result }
 
 func (p huntPage) Class() string {
-	if p.Verdict == harness.Invalid && p.Tally.Meant > 0 && p.Tally.Meant == p.Tally.Failures {
+	if p.Verdict == harness.Invalid && p.Tally.ExpectedFailures > 0 && p.Tally.ExpectedFailures == p.Tally.Failures {
 		return "found"
 	}
 	return string(p.Verdict)

@@ -21,7 +21,7 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 		Problems: []string{"missing part numbers: 1", text},
 		Groups: []hunt.Group{{
 			Kind:  hunt.Kind{End: text, Checker: text, What: text},
-			Count: 3, First: seed, Says: text, Samples: []hunt.Sample{sample},
+			Count: 3, First: seed, Problem: text, Samples: []hunt.Sample{sample},
 		}},
 	}
 

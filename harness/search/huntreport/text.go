@@ -135,7 +135,8 @@ func (p huntPage) unnamedFailuresText() string {
 	for _, g := range p.UnnamedGroups() {
 		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.DescribeFirstSeed(g))
 		if g.End == string(harness.Unknown) && g.First.Run != "" {
-			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "), p.reportPath(g.First.Run))
+			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Problem, "UNKNOWN: "),
+				p.reportPath(g.First.Run))
 		}
 		for _, s := range g.Shapes() {
 			if p.Plan.Target != "" {

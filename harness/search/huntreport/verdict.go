@@ -27,7 +27,7 @@ func (p huntPage) Label() string {
 	case p.Verdict == harness.Valid && len(p.Failures()) > 0:
 		return "NO NEW FAILURE"
 	}
-	word, _ := p.Tally.Word(p.Verdict)
+	word, _ := p.Tally.VerdictText(p.Verdict)
 	return word
 }
 
@@ -35,7 +35,7 @@ func (p huntPage) Label() string {
 func (p huntPage) Headline() string {
 	switch {
 	case p.Plan.Target == "":
-		_, failures := p.Tally.Word(p.Verdict)
+		_, failures := p.Tally.VerdictText(p.Verdict)
 		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s in the reference store",
 			p.Tally.Seeds, story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
 	case p.Verdict == harness.Invalid:
@@ -66,11 +66,13 @@ func (p huntPage) whyInvalid() string {
 
 	switch harm := p.describeHarm(failing[0].group); {
 	case harm != "" && others > 0:
-		return fmt.Sprintf("%s (%s); %s %s", harm, name, report.FormatCount(others, "other failure is", "other failures are"), status)
+		return fmt.Sprintf("%s (%s); %s %s", harm, name,
+			report.FormatCount(others, "other failure is", "other failures are"), status)
 	case harm != "":
 		return fmt.Sprintf("%s (%s)", harm, name)
 	case others > 0:
-		return fmt.Sprintf("%s and %s are %s", name, report.FormatCount(others, "other failure", "other failures"), status)
+		return fmt.Sprintf("%s and %s are %s", name, report.FormatCount(others, "other failure", "other failures"),
+			status)
 	}
 	return name + " is " + status
 }
@@ -86,7 +88,8 @@ func (p huntPage) describeHarm(g hunt.Group) string {
 	case c.BaselineSize == 0:
 		return c.Harm + ", against none with " + p.Plan.Baseline.Name
 	default:
-		return fmt.Sprintf("%s, against at most %s with %s", c.Harm, report.GroupDigits(c.BaselineSize), p.Plan.Baseline.Name)
+		return fmt.Sprintf("%s, against at most %s with %s", c.Harm, report.GroupDigits(c.BaselineSize),
+			p.Plan.Baseline.Name)
 	}
 }
 
@@ -147,7 +150,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 			next = "read that run's report, which has the nodes' logs: " + p.reportPath(g.First.Run)
 		}
 		// Every checker of every workload may add a reason. The run's own entry lists them all.
-		firstReason, _, _ := strings.Cut(strings.TrimPrefix(g.Says, "UNKNOWN: "), "; ")
+		firstReason, _, _ := strings.Cut(strings.TrimPrefix(g.Problem, "UNKNOWN: "), "; ")
 		return fmt.Sprintf("the run of seed %d could not be checked: %s",
 			g.First.Seed, cmp.Or(firstReason, g.What)), next
 	case missed >= 0:
@@ -155,7 +158,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 			label.Claim(p.Claims()[missed])), `fix what the line "not checked in any run" reports, or ` + longer
 	case len(p.Problems) == 0:
 		return "no run completed all its checks", longer
-	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
+	case len(p.Tally.MissingEvents(hunt.Rules{SeedsPerEventMin: p.Plan.SeedsPerEventMin})) > 0:
 		return p.Problems[0], longer
 	case p.NoFaultVerified && len(p.Problems) == 1:
 		return p.Problems[0], "read in a run's report why its faults were not verified, or choose other faults"
@@ -245,11 +248,11 @@ func (p huntPage) runCounts() string {
 	}
 
 	add(t.Valid, "valid")
-	add(t.Seeds-t.Valid-t.Known-t.Unknown-t.Cut, "failed")
+	add(t.Seeds-t.Valid-t.Known-t.Unknown-t.EndedEarly, "failed")
 	add(t.Known, "with known failures")
-	add(t.Unknown-t.Thin, "unknown")
-	add(t.Thin, "only partly checked")
-	add(t.Cut, "cut off")
+	add(t.Unknown-t.LackingCoverage, "unknown")
+	add(t.LackingCoverage, "only partly checked")
+	add(t.EndedEarly, "cut off")
 
 	text := fmt.Sprintf("%s, %s in %v: %d of the search",
 		p.Plan.Target, story.Count(p.totalRuns(), "run", "runs"), p.Took.Round(time.Second), t.Seeds)

@@ -1,3 +1,3 @@
-// Package mutants is "cartwheel mutants": it seeds each bug of the catalogue in the reference store,
-// and checks that a run detects it.
+// Package mutants is "cartwheel mutants": it seeds each bug of the catalogue in the reference
+// store, and checks that a run detects it.
 package mutants

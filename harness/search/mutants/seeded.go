@@ -73,7 +73,7 @@ func (s CatalogueCampaign) Run(ctx context.Context, c *program.Checkout) (x muta
 	}
 
 	stamp := func(x mutation.Matrix) mutation.Matrix {
-		x.Source, x.World, x.Runs, x.Time = source, s.Cluster, s.Runs, s.Time
+		x.Source, x.Backend, x.Runs, x.Time = source, s.Cluster, s.Runs, s.Time
 		return x
 	}
 
@@ -149,7 +149,7 @@ func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err
 	if err := decode(data, &x); err != nil {
 		return x, fmt.Errorf("%s: %w", file, err)
 	}
-	if x.Source != source || x.World != s.Cluster || x.Time != s.Time {
+	if x.Source != source || x.Backend != s.Cluster || x.Time != s.Time {
 		return x, fmt.Errorf(
 			"%s has results of other code, another cluster or another length of load: start again without --resume",
 			file)

@@ -19,7 +19,7 @@ import (
 type Matrix struct {
 	// digest of the tested code, see [SourceOf]
 	Source  string        `json:"source,omitempty"`
-	World   string        `json:"world,omitempty"` // "sim" or "docker"
+	Backend string        `json:"world,omitempty"` // "sim" or "docker"
 	Runs    int           `json:"runs,omitempty"`  // most runs of each mutant
 	Time    time.Duration `json:"time,omitempty"`  // length of the load in each run
 	Mutants []Row         `json:"mutants"`
@@ -36,9 +36,9 @@ type Row struct {
 	Unseen []Attempt `json:"unseen,omitempty"`
 }
 
-// Elsewhere reports whether the bug also appeared under the faults that must not trigger it. Any
-// verdict other than valid counts as an appearance.
-func (r Row) Elsewhere() bool {
+// AppearedUnexpectedly reports whether the bug also appeared under the faults that must not trigger
+// it. Any verdict other than valid counts as an appearance.
+func (r Row) AppearedUnexpectedly() bool {
 	return slices.ContainsFunc(r.Unseen, func(a Attempt) bool { return a.Verdict != harness.Valid })
 }
 
@@ -147,7 +147,7 @@ func (x Matrix) Verdict() harness.Verdict {
 	if len(x.Mutants) == 0 {
 		return harness.Unknown
 	}
-	if x.KilledRatio() < 1 || x.FalseAlarms() > 0 || slices.ContainsFunc(x.Mutants, Row.Elsewhere) {
+	if x.KilledRatio() < 1 || x.FalseAlarms() > 0 || slices.ContainsFunc(x.Mutants, Row.AppearedUnexpectedly) {
 		return harness.Invalid
 	}
 

@@ -19,7 +19,7 @@ const PublishedFile = "harness/search/mutation/published.json"
 // A Published is the part of a matrix that the repository keeps. It has no local paths, and only
 // sums for the correct store.
 type Published struct {
-	World   string        `json:"world"`
+	Backend string        `json:"world"`
 	Runs    int           `json:"runs"`
 	Time    time.Duration `json:"time"`
 	Mutants []Row         `json:"mutants"`
@@ -37,7 +37,7 @@ type Tally struct {
 
 // Publish returns the part of a matrix that is worth keeping.
 func (x Matrix) Publish() Published {
-	p := Published{World: x.World, Runs: x.Runs, Time: x.Time}
+	p := Published{Backend: x.Backend, Runs: x.Runs, Time: x.Time}
 	for _, r := range x.Mutants {
 		r.Attempts, r.Unseen = slices.Clone(r.Attempts), slices.Clone(r.Unseen)
 		for _, attempts := range [][]Attempt{r.Attempts, r.Unseen} {
@@ -75,7 +75,7 @@ func (p Published) With(later Published) (Published, error) {
 		return p, err
 	}
 
-	out := Published{World: later.World, Runs: later.Runs, Time: later.Time}
+	out := Published{Backend: later.Backend, Runs: later.Runs, Time: later.Time}
 	for _, m := range all {
 		for _, from := range []Published{later, p} {
 			if i := slices.IndexFunc(from.Mutants, func(r Row) bool {
@@ -153,7 +153,7 @@ func (p Published) Document() ([]byte, error) {
 	}
 
 	// drops rows that are out of date
-	p, err = p.With(Published{World: p.World, Runs: p.Runs, Time: p.Time})
+	p, err = p.With(Published{Backend: p.Backend, Runs: p.Runs, Time: p.Time})
 	if err != nil {
 		return nil, err
 	}
@@ -239,7 +239,7 @@ func (r Row) tableLine() string {
 		found = "**not found**, expected " + found
 	}
 	faults := r.Mutant.Nemesis
-	if r.Mutant.Unseen != "" && !r.Elsewhere() {
+	if r.Mutant.Unseen != "" && !r.AppearedUnexpectedly() {
 		faults += ", not " + r.Mutant.Unseen
 	}
 	length, took := r.Spent()

@@ -170,7 +170,7 @@ func TestBugUnderUnseenFaultsFailsTheMatrix(t *testing.T) {
 			t.Fatalf("%v: tried %q, want %q", err, under, want)
 		}
 		if x.Verdict() != c.want || len(x.Mutants[0].Unseen) != 2 ||
-			x.Mutants[0].Elsewhere() != (c.want != harness.Valid) {
+			x.Mutants[0].AppearedUnexpectedly() != (c.want != harness.Valid) {
 			t.Errorf("%s elsewhere: got %s, want %s; %+v",
 				c.elsewhere.Verdict, x.Verdict(), c.want, x.Mutants[0].Unseen)
 		}
@@ -367,7 +367,8 @@ func TestControlMayRunMoreThanTheMutants(t *testing.T) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "write harness/search/mutation/catalogue/README.md anew from the published matrix")
+var rewrite = flag.Bool("rewrite", false,
+	"write harness/search/mutation/catalogue/README.md anew from the published matrix")
 
 // harness/search/mutation/catalogue/README.md must match what published.json generates.
 func TestGoldenDetection(t *testing.T) {
@@ -418,12 +419,12 @@ func TestPartOfTheCatalogueIsPublished(t *testing.T) {
 	}
 
 	later := Published{
-		World: "sim", Mutants: []Row{{Mutant: all[1], Killed: true}},
+		Backend: "sim", Mutants: []Row{{Mutant: all[1], Killed: true}},
 		Control: []Tally{{Workload: "cart", Nemesis: "none", Valid: 3}},
 	}
 
 	got, err := before.With(later)
-	want := Published{World: "sim", Mutants: []Row{
+	want := Published{Backend: "sim", Mutants: []Row{
 		{Mutant: all[0], Killed: true},
 		{Mutant: all[1], Killed: true},
 	}, Control: before.Control[:1]}

@@ -146,7 +146,7 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 			t.Errorf("with replays that are %s, and %s on the baseline: got %s, want %s",
 				c.current, c.baseline, got, c.want)
 		}
-		if got := h.log.Part.Tally.Thin; got != 1 {
+		if got := h.log.Part.Tally.LackingCoverage; got != 1 {
 			t.Errorf("%d runs are left to the comparison, want 1", got)
 		}
 	}

@@ -68,9 +68,9 @@ func (p *planner) needsSeedForVerdict() bool {
 // completedSeeds counts the seeds that were not cut off, without those of rapid faults.
 func (p *planner) completedSeeds() int {
 	rapid := filter(p.log, func(e *logEntry) bool {
-		return e.Round.Purpose == forRapidFaults && !e.Extra && !e.Finding.Cut
+		return e.Round.Purpose == forRapidFaults && !e.Extra && !e.Finding.EndedEarly
 	})
-	return p.part.Tally.Seeds - p.part.Tally.Cut - len(rapid)
+	return p.part.Tally.Seeds - p.part.Tally.EndedEarly - len(rapid)
 }
 
 // replaysDisplacedSearch reports whether replays have taken the time of the first few seeds, up to the
@@ -142,7 +142,7 @@ func (p *planner) usableOvertime() time.Duration {
 func (p *planner) medianRunTimeAndOverhead() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
-		if e.Finding != nil && !e.Extra && !e.Finding.Cut && e.Round.Purpose != forRapidFaults {
+		if e.Finding != nil && !e.Extra && !e.Finding.EndedEarly && e.Round.Purpose != forRapidFaults {
 			lengths = append(lengths, e.Took)
 			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.LoadActivity])
 		}
@@ -181,9 +181,9 @@ func (p *planner) faultDeadline(r round) time.Duration {
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first run
 // always has its whole load, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
-	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
-	load := cmp.Or(first.Time, 2*max(h.offer.Notice+loadTimeBeyondNotice, h.offer.Traits[first.Workload].Rest))
-	settle := cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)
+	startup := cmp.Or(h.offer.TimeLimits.Startup, runner.DefaultStartup)
+	load := cmp.Or(first.Time, 2*max(h.offer.Notice+loadTimeBeyondNotice, h.offer.Traits[first.Workload].KeyIdleTime))
+	settle := cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)
 	switch {
 	case h.Budget == 0, h.Deadline > 0:
 	case startup+load+settle > h.Budget:

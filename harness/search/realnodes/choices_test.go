@@ -32,11 +32,11 @@ func sampleStores() map[string]launch.Offer {
 	}
 
 	ring := raft
-	ring.Repairs, ring.Nodes, ring.Smallest, ring.Availability = true, 5, 3, "away=1"
-	ring.Notice, ring.Pace = 2*time.Second, harness.TimeLimits{Notice: 2 * time.Second}
+	ring.Repairs, ring.Nodes, ring.SmallestCluster, ring.Availability = true, 5, 3, "away=1"
+	ring.Notice, ring.TimeLimits = 2*time.Second, harness.TimeLimits{Notice: 2 * time.Second}
 	slow := ring
-	slow.Notice, slow.Pace = 20*time.Second, harness.TimeLimits{Notice: 20 * time.Second}
-	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"strict", "sloppy"}}
+	slow.Notice, slow.TimeLimits = 20*time.Second, harness.TimeLimits{Notice: 20 * time.Second}
+	slow.SmallestCluster, slow.Values = 0, map[string][]string{"quorum": {"strict", "sloppy"}}
 	attached := testOffer(false)
 	attached.Faults, _ = splitFaultChoices(attached.Faults, "pause", "kill", "partition")
 	attached.Sizes, attached.Values = nil, nil

@@ -96,7 +96,7 @@ func (all *clusterPool) limit() int {
 // hasRoom reports whether another round may start beside those that are running. A round mostly
 // waits once its load has ended, so one such round does not count.
 func (all *clusterPool) hasRoom(running int) bool {
-	if !all.offer.Own {
+	if !all.offer.StartsNodes {
 		return false
 	}
 
@@ -131,7 +131,7 @@ func (r round) isLightReplay() bool {
 // replaysAtOnce returns how many light replays may run at a time. Replays that mostly wait for faults
 // can run in pairs even on a small machine. Those that wait for processors would only slow each other.
 func (all *clusterPool) replaysAtOnce() int {
-	if !all.offer.Own {
+	if !all.offer.StartsNodes {
 		return 1
 	}
 
@@ -176,7 +176,7 @@ func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 	room := max(0, all.limit()-len(all.busy))
 	if r.Purpose == forComparison && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
 		room = 1
-	} else if all.offer.Smallest > 0 && r.isPartOfSearch() { // the two sizes take turns
+	} else if all.offer.SmallestCluster > 0 && r.isPartOfSearch() { // the two sizes take turns
 		room++
 	}
 
@@ -243,7 +243,7 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
 func (all *clusterPool) release(c *pooledCluster, keep bool) {
-	if !all.offer.Own {
+	if !all.offer.StartsNodes {
 		all.externalFaultKinds = c.pastFaultKinds
 	}
 	if c.observer.overloaded.Load() && all.fixedClusterCount == 0 { // that can keep an outage from counting

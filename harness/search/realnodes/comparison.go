@@ -256,7 +256,8 @@ func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 		g.Comparison = hunt.Comparison{}
 	}
 	if example := c.bestTest(s).example; example != nil && hunt.IsMoreUrgent(g.Comparison.Answer, hunt.Undecided) {
-		g.First, g.Says, g.Caveat, g.Unsure = example.First, example.Says, example.Caveat, example.Unsure
+		g.First, g.Problem = example.First, example.Problem
+		g.Caveat, g.MayHaveOtherCause = example.Caveat, example.MayHaveOtherCause
 		if s.answer() == hunt.Regression {
 			g.Comparison.Harm = example.Harm
 		}

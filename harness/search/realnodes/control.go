@@ -31,13 +31,13 @@ func (p *planner) nextControlRun() (round, bool) {
 
 	r := p.faultFreeRound(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
 	r.Nodes, r.Settings = coming.Nodes, coming.Settings
-	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
+	if r.Nodes > 0 && r.Nodes == p.offer.SmallestCluster {
 		r.useSmallestCluster(p.offer)
 	}
 
 	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
 	due := coming.workloads()
-	if !p.offer.Own { // there will be no other nodes that have never had a fault
+	if !p.offer.StartsNodes { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
 	} else if slices.Contains(p.offer.Workloads, coming.Workload) { // perhaps the user's own mix
 		due = []string{coming.Workload}
@@ -80,13 +80,13 @@ func (p *planner) nextLargeValueControl() (round, bool) {
 	}
 
 	r := round{Test: controls[len(controls)-1].Test, Purpose: forControl, EndsAtHang: controls[0].EndsAtHang}
-	quick := func(name string) bool { return p.offer.Traits[name].Rest == 0 && name != "scan" }
+	quick := func(name string) bool { return p.offer.Traits[name].KeyIdleTime == 0 && name != "scan" }
 	r.Workload = joinWorkloads(filter(p.workloadsAccepting(harness.AdjustValueSize, p.mixableWorkloads()), quick))
 	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeValueLoadTime)
 	setDefault(&r.Rate, float64(min(largeValueRate, max(5, valueByteRateMax/p.offer.ValueLimit))))
 	r.OpsUntil = r.opsMax()
 	r.skipAvailabilityIfHeavy()
-	return r, p.userChoices.ValueSize == "" && p.offer.Own && r.Workload != ""
+	return r, p.userChoices.ValueSize == "" && p.offer.StartsNodes && r.Workload != ""
 }
 
 // faultsForNextDraw returns the faults for the next draw. Every second draw leaves out the faults

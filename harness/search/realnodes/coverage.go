@@ -63,7 +63,7 @@ var bugProneFaultEffects = []struct {
 	{harness.BlocksLinks | harness.FreezesNodes | harness.KillsNodes, nodeUnreachable},
 	{harness.ChangesMembers, "the members changed"},
 	{harness.RunsTask, "a hook ran"},
-	{harness.DisturbsDisk, "a disk was faulty"},
+	{harness.ImpairsDisk, "a disk was faulty"},
 }
 
 // noteFault takes the completed injection of a fault, or its heal.

@@ -30,6 +30,6 @@ func (p *planner) loadTimeBeforeDeadline() time.Duration {
 	}
 
 	_, overhead := p.medianRunTimeAndOverhead()
-	rest := max(2*overhead, 2*cmp.Or(p.offer.Pace.Settle, defaultSettleTimeout)) + faultTimeBeyondNotice
+	rest := max(2*overhead, 2*cmp.Or(p.offer.TimeLimits.Settle, defaultSettleTimeout)) + faultTimeBeyondNotice
 	return max(p.deadline/2, p.deadline-rest) - p.elapsed
 }

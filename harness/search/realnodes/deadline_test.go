@@ -37,11 +37,11 @@ func TestLastRunOfAHuntGetsItsTimeToConverge(t *testing.T) {
 
 				h := &Hunt{Budget: time.Minute, Deadline: c.deadline, Baseline: c.baseline, Overtime: hour}
 				h.Workloads, h.Job.Time, h.PlainKeys = []string{"unique"}, 12*second, true
-				h.Job.Model, h.Job.Pace.Settle = "eventual", 2*time.Minute
+				h.Job.Model, h.Job.TimeLimits.Settle = "eventual", 2*time.Minute
 				r, out := s.hunt(t, h, "none", 100)
 
 				took := time.Since(began)
-				if r.Verdict != c.want || r.Tally.Cut > 0 || c.deadline > 0 && took > c.deadline {
+				if r.Verdict != c.want || r.Tally.EndedEarly > 0 || c.deadline > 0 && took > c.deadline {
 					t.Errorf("got the result below after %v, want %s\n%s\n%s", took, c.want, out, huntreport.Text(r))
 				}
 			})
@@ -57,7 +57,7 @@ func TestBudgetAndDeadlineEndALongLoad(t *testing.T) {
 			r, out := newFakeStore().hunt(t, h, "none", 100)
 
 			took := time.Since(began)
-			if r.Verdict != harness.Valid || r.Tally.Thin != 1 || took > max(h.Budget, h.Deadline) {
+			if r.Verdict != harness.Valid || r.Tally.LackingCoverage != 1 || took > max(h.Budget, h.Deadline) {
 				t.Errorf("got the result below after %v, want a valid run and a shortened one\n%s\n%s",
 					took, out, huntreport.Text(r))
 			}

@@ -75,7 +75,7 @@ func (p *planner) addSevereDegradations(e *logEntry, measurements []failure.Meas
 
 // isUnknown reports whether the entry's run would make a hunt without a baseline unknown.
 func (e *logEntry) isUnknown() bool {
-	return e.Round.Purpose != forControl && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.Thin
+	return e.Round.Purpose != forControl && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.LacksCoverage
 }
 
 // canStartComparison reports whether a sighting in the round's run begins a comparison. Control

@@ -94,16 +94,16 @@ func (p *planner) drawNextRound(left time.Duration) (round, bool) {
 // supportedPatterns returns the patterns that the store supports with some of the given faults.
 func (p *planner) supportedPatterns(all []*faultPattern, faults []namedFault) []*faultPattern {
 	return filter(all, func(pt *faultPattern) bool {
-		return (p.offer.Own || !pt.needsOwnNodes) && len(p.workloadsOf(pt)) > 0 &&
+		return (p.offer.StartsNodes || !pt.needsOwnNodes) && len(p.workloadsOf(pt)) > 0 &&
 			slices.ContainsFunc(faults, func(f namedFault) bool { return p.patternAccepts(pt, f) })
 	})
 }
 
 func (p *planner) patternAccepts(pt *faultPattern, f namedFault) bool {
-	if p.offer.Own && f.enumeratesPoints() { // a few such faults would only find the points
+	if p.offer.StartsNodes && f.enumeratesPoints() { // a few such faults would only find the points
 		return pt == crashPointsPattern
 	}
-	return pt.accepts(f) && !(p.offer.Own && slices.Contains(pt.kindsLeftToRapidRestarts, f.kind))
+	return pt.accepts(f) && !(p.offer.StartsNodes && slices.Contains(pt.kindsLeftToRapidRestarts, f.kind))
 }
 
 // selectFaults fills a pattern with the faults that it has had least.
@@ -116,7 +116,8 @@ func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.
 		}
 		t := p.userChoices
 		t.Nemesis, t.Overlap = s.nemesisFlag(), p.overlapMode(pt)
-		return p.offer.Turns && (s.brief && p.userChoices.Time == 0 || p.loadTimeForAllFaultKinds(t) <= length)
+		return p.offer.CanAlternateFaults &&
+			(s.brief && p.userChoices.Time == 0 || p.loadTimeForAllFaultKinds(t) <= length)
 	}
 
 	s := faultSelection{faultPattern: pt}
@@ -182,10 +183,10 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 // nodes.
 func (p *planner) choosesSmallestCluster(s faultSelection) bool {
 	if s.countsInstants {
-		return p.offer.Smallest > 0
+		return p.offer.SmallestCluster > 0
 	}
 
-	return s.prefersSmallCluster && p.offer.Smallest > 0 &&
+	return s.prefersSmallCluster && p.offer.SmallestCluster > 0 &&
 		chooseLeastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
 			if small {
 				return smallestClusterWeight, []string{s.name + " on the smallest cluster"}

@@ -187,7 +187,7 @@ func (s *fakeStore) huntUntil(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	h.Job.There, h.Job.Store = s, s.describe()
+	h.Job.ExternalNodes, h.Job.Store = s, s.describe()
 	h.Job.Nemesis, h.Job.Rate = nemesis, cmp.Or(h.Job.Rate, 30)
 	var out strings.Builder
 	h.Progressf = func(format string, args ...any) {

@@ -81,7 +81,7 @@ type Hunt struct {
 func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Number: h.Part, Plan: hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		Least: search.SeedsPerEventMin, FailFast: h.FailFast,
+		SeedsPerEventMin: search.SeedsPerEventMin, FailFast: h.FailFast,
 	}}
 
 	if err := p.Validate(); err != nil {
@@ -155,7 +155,7 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	switch {
 	case err != nil:
 		return err
-	case h.Workers > 1 && !h.offer.Own:
+	case h.Workers > 1 && !h.offer.StartsNodes:
 		return fmt.Errorf("%w: --workers %d: it is for a third-party store that the hunt starts",
 			program.ErrUsage, h.Workers)
 	case h.Workers > 1 && h.offer.Exclusive:
@@ -166,7 +166,7 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	}
 
 	if h.Workers == 1 || h.Job.Nodes > 0 || len(h.offer.Sizes) > 0 || h.Job.Availability != "" {
-		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
+		h.offer.SmallestCluster = 0 // the user has chosen the clusters, or what they must withstand
 	}
 
 	h.offer.Values = maps.Clone(h.offer.Values)
@@ -206,7 +206,7 @@ func (h *Hunt) printNoteOnce(text string) {
 // the faults.
 func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	o := h.offer
-	p.Known, p.Also, p.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
+	p.Known, p.KnownAliases, p.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
 
 	for i := 0; i < len(o.Arguments); i++ {
@@ -244,11 +244,11 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 		p.Offered = append(p.Offered, hunt.SituationRowName(s.name))
 	}
 
-	for _, w := range o.Unfit {
+	for _, w := range o.UnsupportedWorkloads {
 		p.Unavailable = append(p.Unavailable, hunt.WorkloadRowName(w))
 	}
 
-	for _, kind := range o.Impossible {
+	for _, kind := range o.UnsupportedFaults {
 		p.Unavailable = append(p.Unavailable, hunt.FaultRowName(kind))
 	}
 

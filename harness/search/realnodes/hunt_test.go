@@ -128,7 +128,7 @@ func TestHangInTheLastRunDoesNotPass(t *testing.T) {
 		s := newFakeStore()
 		s.hangsAt = time.Now().Add(40 * time.Second)
 		r, out := s.hunt(t, &Hunt{Budget: 80 * time.Second}, "kill=one", 100)
-		if r.Verdict == harness.Valid || r.Tally.Valid != 1 || r.Tally.Cut != 0 {
+		if r.Verdict == harness.Valid || r.Tally.Valid != 1 || r.Tally.EndedEarly != 0 {
 			t.Errorf("got %+v, want one valid run, none cut off, and a hunt that is not valid\n%s", r.Tally, out)
 		}
 	})

@@ -75,7 +75,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	if e.Extra {
 		e.Finding = new(hunt.OnlyFailures(*e.Finding, "control runs and replays"))
 	}
-	if r.isPartOfSearch() && !a.cutOff && !e.Finding.Cut && r.Pattern != rapidFaultsPattern.name {
+	if r.isPartOfSearch() && !a.cutOff && !e.Finding.EndedEarly && r.Pattern != rapidFaultsPattern.name {
 		e.Finding.Record.AddGrid(a.Result, failures)
 	} else if len(e.Finding.Failures) > 0 { // any other run passes no cell, but can fail one
 		e.Finding.Record.AddGrid(harness.Result{Plan: a.Plan}, failures)
@@ -92,7 +92,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) hunt.Finding {
 	r, f := a.round, hunt.FindingOfRealRun(a.Result)
 	if a.cutOff {
-		return hunt.Finding{Cut: true, Record: a.observer.summary()}
+		return hunt.Finding{EndedEarly: true, Record: a.observer.summary()}
 	}
 
 	f.Run, f.Record, f.After = relativeRunPath(a.Dir), a.observer.summary(), cmp.Or(a.failedAfter, h.elapsed())
@@ -132,7 +132,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	if doubts := a.unknownReasons(); f.Known && len(doubts) > 0 && h.baseline == nil {
 		f.Failures = append(f.Failures, hunt.Group{
 			Kind:  hunt.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
-			First: a.example(), Says: strings.Join(doubts, "; "),
+			First: a.example(), Problem: strings.Join(doubts, "; "),
 		})
 	}
 

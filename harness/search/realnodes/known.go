@@ -134,7 +134,7 @@ func (h *Hunt) excludeFaults() error {
 // splitFaultChoices divides choices into the given faults, each KIND or KIND=NAME, and the others.
 func splitFaultChoices(choices []launch.FaultChoice, faults ...string) (given, others []launch.FaultChoice) {
 	for _, c := range choices {
-		in := launch.FaultChoice{Kind: c.Kind, Only: true}
+		in := launch.FaultChoice{Kind: c.Kind, NeedsNames: true}
 		out := in
 		for _, name := range c.Names {
 			if slices.Contains(faults, c.Kind+"="+name) ||

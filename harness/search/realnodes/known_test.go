@@ -101,7 +101,7 @@ func TestOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 
 func TestOldFailureWithAnEarlierNameOfARollbackIsRepeated(t *testing.T) {
 	offer := testOffer(true)
-	offer.Faults = []launch.FaultChoice{{Kind: "disk", Names: []string{"rollback"}, Only: true}}
+	offer.Faults = []launch.FaultChoice{{Kind: "disk", Names: []string{"rollback"}, NeedsNames: true}}
 	p := newTestPlanner(offer, engine.Test{}, 0, persistentState{})
 	old := repro.Run{Test: engine.Test{Workload: "register"}, Faults: []harness.Fault{{Kind: "disk", Name: "old"}}}
 

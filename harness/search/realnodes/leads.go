@@ -135,7 +135,7 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 		if f := l.OnAllNodes; f != nil {
 			wanted = func(other namedFault) bool { return other == namedFault{f.Kind, f.Name} }
 		}
-		if p.offer.Own {
+		if p.offer.StartsNodes {
 			s.faultPattern = rapidRestartsPattern
 		}
 	case harness.LeadStaleCopy: // that replica is needed for a quorum
@@ -160,7 +160,7 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 		r.Workload = joinWorkloads(p.chooseWorkloads(s.faultPattern))
 	}
 	if l.needsLongerFault() {
-		long := 2 * uptime.AllowedRecoveryTime(p.offer.Pace)
+		long := 2 * uptime.AllowedRecoveryTime(p.offer.TimeLimits)
 		setDefault(&r.FaultTime, long)
 		r.Time = max(r.Time, min(3*long, long+faultTurnsTargetTime))
 	}
@@ -199,7 +199,7 @@ func slowRecoveryLeads(res harness.Result) []harness.Lead {
 		return nil
 	}
 
-	longest, pace := slices.Max(took), res.Plan.Terms.Pace
+	longest, pace := slices.Max(took), res.Plan.Terms.TimeLimits
 	slowest := restarts[slices.Index(took, longest)]
 	slow := len(took) > 2 && longest > max(5*median(took), uptime.AllowedRecoveryTime(pace))
 	text := "the nodes of %s (%v) took %v to serve again"

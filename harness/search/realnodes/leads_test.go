@@ -89,7 +89,7 @@ func TestSlowRecoverySaysWhetherItEnded(t *testing.T) {
 
 func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
 	o := testOffer(true)
-	o.Faults = []launch.FaultChoice{{Kind: "power", Names: []string{"one"}, Only: true}}
+	o.Faults = []launch.FaultChoice{{Kind: "power", Names: []string{"one"}, NeedsNames: true}}
 	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 	lost := []harness.Lead{{Kind: harness.LeadLostCopy}, {Kind: harness.LeadLostCopy}}
 	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
@@ -101,7 +101,7 @@ func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
 
 func TestOpenLeadNamesTheFaultThatItNeeds(t *testing.T) {
 	o := testOffer(true)
-	o.Faults = []launch.FaultChoice{{Kind: "kill", Names: []string{"terminate"}, Only: true}}
+	o.Faults = []launch.FaultChoice{{Kind: "kill", Names: []string{"terminate"}, NeedsNames: true}}
 	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 
 	shutdown := harness.Fault{ID: "f1", Kind: "kill", Name: "terminate", Nodes: []harness.NodeID{"n1"}}
@@ -136,7 +136,7 @@ func TestRestartThatMissesStartupIsALead(t *testing.T) {
 // withALead returns a store whose slow restarts are a lead, and a hunt of it.
 func withALead(stateFile string) (*fakeStore, *Hunt) {
 	s, h := newFakeStore(), &Hunt{StateFile: stateFile}
-	h.Workloads, h.Job.Pace.Startup = []string{"register"}, 8*time.Second
+	h.Workloads, h.Job.TimeLimits.Startup = []string{"register"}, 8*time.Second
 	h.Job.Time, h.Job.FaultTime, h.Job.GapTime = time.Minute, 2*time.Second, 30*time.Second
 	s.restarting = 12 * time.Second
 	return s, h

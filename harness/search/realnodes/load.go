@@ -48,7 +48,7 @@ func (p *planner) dataForms(s faultSelection, workloads []string) []string {
 		largeValues: sized && s.faults[0].kind != nemesis.CrashKind, // too few would reach a point
 	}
 	return append(filter([]string{unusualKeys, mediumValues, largeValues}, func(form string) bool {
-		return p.offer.Own && possible[form] && (s.dataForms == nil || slices.Contains(s.dataForms, form))
+		return p.offer.StartsNodes && possible[form] && (s.dataForms == nil || slices.Contains(s.dataForms, form))
 	}), plainData)
 }
 
@@ -71,7 +71,7 @@ func (p *planner) fillRound(r *round, s faultSelection, workloads []string) {
 
 	r.Workload = joinWorkloads(workloads)
 	p.drawLoadAndFaultTimes(r, s.faultPattern)
-	if !p.offer.Own {
+	if !p.offer.StartsNodes {
 		return
 	}
 
@@ -97,7 +97,7 @@ func (p *planner) drawLogUniform(r intRange) int {
 // overlapMode returns how the faults of a pattern overlap. Only the hunt's own nodes get aimed
 // faults.
 func (p *planner) overlapMode(pt *faultPattern) string {
-	if pt.overlap == engine.OverlapWindows && !p.offer.Own {
+	if pt.overlap == engine.OverlapWindows && !p.offer.StartsNodes {
 		return engine.OverlapNone
 	}
 	return pt.overlap
@@ -107,14 +107,14 @@ func (p *planner) overlapMode(pt *faultPattern) string {
 func (p *planner) loadTimeForAllFaultKinds(t engine.Test) time.Duration {
 	setDefault(&t.Availability, p.offer.Availability)
 	setDefault(&t.Nodes, p.offer.Nodes)
-	return t.LoadTimeForFaultTurns(p.offer.Pace, p.offer.Events)
+	return t.LoadTimeForFaultTurns(p.offer.TimeLimits, p.offer.Events)
 }
 
 // loadTimeForExpiry returns the load that a round's workloads need for values or tombstones to
 // expire.
 func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 	for _, name := range r.workloads() {
-		rest = max(rest, p.offer.Traits[name].Rest*3/2)
+		rest = max(rest, p.offer.Traits[name].KeyIdleTime*3/2)
 	}
 	return rest
 }
@@ -122,7 +122,7 @@ func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 // drawLoadAndFaultTimes chooses how long the load and its faults last. Unless the pattern says
 // otherwise, faults outlast the store's failure detection.
 func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
-	setDefault(&r.Pace.Notice, pt.notice)
+	setDefault(&r.TimeLimits.Notice, pt.notice)
 	length := max(roundTime, cmp.Or(pt.notice, p.offer.Notice)+loadTimeBeyondNotice)
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
@@ -130,13 +130,13 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		length = cmp.Or(pt.load, length)
 	}
 
-	if pt.overlap != "" && p.offer.Turns {
+	if pt.overlap != "" && p.offer.CanAlternateFaults {
 		setDefault(&r.Overlap, p.overlapMode(pt))
 		if pt.brief && p.loadTimeForAllFaultKinds(r.Test) > briefTurnsMax {
 			setDefault(&r.FaultTime, briefFaultTime)
 		}
 		length = max(length, p.loadTimeForAllFaultKinds(r.Test))
-	} else if p.offer.Own {
+	} else if p.offer.StartsNodes {
 		setDefault(&r.GapTime, usualGap)
 	}
 
@@ -149,7 +149,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.Time, max(length, min(rest, mixedExpiryLoadMax)))
 	}
 	// However slow restarts are, every kind of fault must have its turn.
-	if p.offer.Own && r.UpgradeFrom == "" && r.Time > 0 && pt != everyKindPattern {
+	if p.offer.StartsNodes && r.UpgradeFrom == "" && r.Time > 0 && pt != everyKindPattern {
 		r.FaultsUntil = max(2*r.Time, r.Time+restartTimeAllowance)
 	}
 }

@@ -38,7 +38,7 @@ func longPartition(name string, notice time.Duration) situation {
 
 	return situation{name, pattern, halves, func(a *attempt) bool {
 		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
-			return f.Evidence.Proven() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= notice
+			return f.Evidence.IsVerified() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= notice
 		})
 	}}
 }
@@ -49,7 +49,7 @@ func (r round) isLongPartition() bool {
 
 // needsLongPartitions reports whether nobody has said how long faults must be.
 func (p *planner) needsLongPartitions() bool {
-	return p.offer.Turns && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
+	return p.offer.CanAlternateFaults && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
 }
 
 // isDueAsLongPartition reports whether a situation is a long partition that the hunt has not had, and

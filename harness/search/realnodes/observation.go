@@ -135,7 +135,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 	}
 
 	for _, f := range a.Faults {
-		if f.Evidence.Proven() {
+		if f.Evidence.IsVerified() {
 			o.Kinds = failure.Union(o.Kinds, []string{failure.FaultKind(f.Fault)})
 		}
 	}

@@ -65,7 +65,7 @@ func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
 		}
 		offered := slices.ContainsFunc(p.offer.Faults, func(c launch.FaultChoice) bool {
 			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
-				f.Kind == c.Kind && (p.offer.Own && !c.Only || slices.Contains(c.Names, f.Name))
+				f.Kind == c.Kind && (p.offer.StartsNodes && !c.NeedsNames || slices.Contains(c.Names, f.Name))
 		})
 		if !offered || f.Upgrade && r.UpgradeFrom == "" {
 			return r, fmt.Errorf("this hunt has no fault %s=%s", f.Kind, f.Name)
@@ -74,7 +74,7 @@ func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
 
 	r.Nemesis = nemesisFlagFor(old.Faults)
 	r.Time = max(r.Time, old.Test.Time) // the faults must fit
-	if p.offer.Own {
+	if p.offer.StartsNodes {
 		r.copyLoadFrom(old.Test, p.offer)
 	}
 	return r, nil

@@ -16,12 +16,12 @@ import (
 func (h *Hunt) dropTTLWorkloadIfSlow() {
 	const ttl = "ttl"
 	o := &h.offer
-	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].Rest
+	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].KeyIdleTime
 	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Job.Time, mixedExpiryLoadMax) {
 		return
 	}
 	o.Workloads = slices.Delete(o.Workloads, at, at+1)
-	o.Unfit = append(o.Unfit, ttl)
+	o.UnsupportedWorkloads = append(o.UnsupportedWorkloads, ttl)
 	o.Skipped = append(o.Skipped, fmt.Sprintf("workload ttl: with its ttl-granularity, a load must "+
 		"last %v for values to expire; test it with --workload ttl --time %[1]v", needs))
 }

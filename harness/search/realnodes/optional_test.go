@@ -24,7 +24,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 		{"ttl", 12 * time.Minute, 0, true},
 	} {
 		h := &Hunt{offer: launch.Offer{
-			Workloads: []string{"register", "ttl"}, Traits: map[string]launch.Traits{"ttl": {Rest: c.rest}},
+			Workloads: []string{"register", "ttl"}, Traits: map[string]launch.Traits{"ttl": {KeyIdleTime: c.rest}},
 		}}
 		h.Workloads = []string{c.named}
 		h.Job.Time = c.load

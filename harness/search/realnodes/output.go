@@ -74,7 +74,7 @@ func (h *Hunt) printFailures(e logEntry, earlier map[string]hunt.Group) {
 			first = append(first, g.Name)
 		default:
 			h.Progressf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
-				strings.ReplaceAll(g.Says, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+				strings.ReplaceAll(g.Problem, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
 	}
 
@@ -145,7 +145,7 @@ func (a *attempt) faultCountSuffix() string {
 	f := hunt.FindingOfRealRun(a.Result)
 	text := ", " + story.Count(f.Faults, "fault", "faults")
 	aimed := len(filter(a.Faults, func(f harness.FaultRecord) bool {
-		return f.Evidence.TriggeredBy != "" && f.Evidence.Proven()
+		return f.Evidence.TriggeredBy != "" && f.Evidence.IsVerified()
 	}))
 	if aimed > 0 {
 		text += fmt.Sprintf(", %d of them during a change, hook or event", aimed)

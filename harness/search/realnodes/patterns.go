@@ -15,7 +15,7 @@ import (
 
 // lastingEffects are the effects after which a later round on the same nodes could be blamed for
 // what an earlier fault did.
-const lastingEffects = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCode
+const lastingEffects = harness.ImpairsDisk | harness.SkewsClocks | harness.RunsUserCode
 
 // dataMovingEffects are the effects of faults during which a store moves or rewrites data.
 const dataMovingEffects = harness.ChangesMembers | harness.RunsTask
@@ -238,7 +238,7 @@ func expandFaultChoices(choices []launch.FaultChoice) (all []namedFault) {
 	for _, c := range choices {
 		wholeKind := namedFault{kind: c.Kind}
 		// An offer does not list the hooks of a target file.
-		if len(c.Names) == 0 || !c.Only && wholeKind.hasEffect(harness.RunsTask) {
+		if len(c.Names) == 0 || !c.NeedsNames && wholeKind.hasEffect(harness.RunsTask) {
 			all = append(all, wholeKind)
 			continue
 		}
@@ -253,7 +253,7 @@ func expandFaultChoices(choices []launch.FaultChoice) (all []namedFault) {
 func parseFaultList(list string) []namedFault {
 	var choices []launch.FaultChoice
 	for kind, names := range engine.ParseNemesisList(list) {
-		choices = append(choices, launch.FaultChoice{Kind: kind, Names: names, Only: true})
+		choices = append(choices, launch.FaultChoice{Kind: kind, Names: names, NeedsNames: true})
 	}
 	return expandFaultChoices(choices)
 }

@@ -19,15 +19,15 @@ import (
 func testOffer(own bool) launch.Offer {
 	all := []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
 	return launch.Offer{
-		Own: own, Turns: true, Nodes: 3,
+		StartsNodes: own, CanAlternateFaults: true, Nodes: 3,
 		Workloads: []string{"register", "unique", "delete", "bank"},
 		Traits: map[string]launch.Traits{
 			"register": {Adjustable: all, Mixable: true},
 			"unique":   {Adjustable: []string{all[0], all[2]}, Mixable: true},
-			"delete":   {Adjustable: all[2:], Rest: time.Minute, Mixable: true},
+			"delete":   {Adjustable: all[2:], KeyIdleTime: time.Minute, Mixable: true},
 		},
 		Faults: []launch.FaultChoice{
-			{Kind: "clock", Names: []string{"bump"}, Only: true},
+			{Kind: "clock", Names: []string{"bump"}, NeedsNames: true},
 			{Kind: "pause", Names: []string{"one", "all", "stutter"}},
 			{Kind: "kill", Names: []string{"one", "all", "behind", "promote"}},
 			{Kind: "disk", Names: []string{"rotten", "slow"}},
@@ -105,7 +105,7 @@ func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T)
 
 func TestHuntOfTenMinutesHasEachValueOfASetting(t *testing.T) {
 	o := sampleStores()["ring"]
-	o.Sizes, o.Smallest = []int{3, 4, 5}, 0
+	o.Sizes, o.SmallestCluster = []int{3, 4, 5}, 0
 	o.Values = map[string][]string{"quorum": {"strict", "sloppy"}, "log": {"a", "b", "c", "d"}}
 
 	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
@@ -292,7 +292,7 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 
 func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 	o := testOffer(true)
-	o.Nodes, o.Smallest, o.Sizes = 5, 3, nil
+	o.Nodes, o.SmallestCluster, o.Sizes = 5, 3, nil
 	o.Faults = sampleStores()["ring"].Faults
 	sizes := map[string][]int{}
 	for _, r := range drawRounds(o, engine.Test{}) {

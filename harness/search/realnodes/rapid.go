@@ -53,7 +53,7 @@ func (r round) needsWholeMachine() bool {
 // answered in each run, because a start takes the processors, and may fail.
 func (h *Hunt) hasRoomForExtraCluster() bool {
 	blocks := func(a *attempt) bool { return a.judged || a.round.needsWholeMachine() || !a.observer.answered.Load() }
-	return h.offer.Own && h.Workers == 0 && len(h.running) <= h.clusters.limit() &&
+	return h.offer.StartsNodes && h.Workers == 0 && len(h.running) <= h.clusters.limit() &&
 		!slices.ContainsFunc(h.running, blocks) && h.clusters.capacity.hasIdleShare(idleShareForExtraCluster)
 }
 

@@ -82,7 +82,7 @@ func TestRapidFaultsDoNotCutOffAPreferenceList(t *testing.T) {
 		{Kind: nemesis.PartitionKind, Names: []string{"isolate", harness.PreferenceList}},
 	}
 
-	if r, _ := p.nextRapidRound(seed); r.Nemesis != "partition=isolate" || r.Nodes != p.offer.Smallest {
+	if r, _ := p.nextRapidRound(seed); r.Nemesis != "partition=isolate" || r.Nodes != p.offer.SmallestCluster {
 		t.Errorf("got %q on %d nodes, want partition=isolate on the smallest cluster", r.Nemesis, r.Nodes)
 	}
 }

@@ -55,7 +55,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 		return p.planGentleRepeat(e, a, r)
 	}
 
-	e.Repeat, e.Finding = &r, &hunt.Finding{Cut: true} // this run says nothing about the store
+	e.Repeat, e.Finding = &r, &hunt.Finding{EndedEarly: true} // this run says nothing about the store
 	return message
 }
 
@@ -112,12 +112,12 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 	r.Rate = cmp.Or(p.userChoices.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
 	r.Concurrency, r.ValueSize = p.userChoices.Concurrency, p.userChoices.ValueSize
 	if a.observer.overloaded.Load() {
-		setDefault(&r.Pace.Settle, gentleSettleFactor*p.offer.Pace.Settle)
+		setDefault(&r.TimeLimits.Settle, gentleSettleFactor*p.offer.TimeLimits.Settle)
 	}
 	if r.Form != unusualKeys {
 		r.Form = plainData
 	}
-	if several && p.offer.Turns {
+	if several && p.offer.CanAlternateFaults {
 		r.Overlap = cmp.Or(p.userChoices.Overlap, engine.OverlapNone)
 	}
 
@@ -140,7 +140,7 @@ func (a *attempt) unfinishedFaults() (limits []string) {
 	return limits
 }
 
-func isUnverified(f harness.FaultRecord) bool { return !f.Evidence.Proven() && !f.Evidence.Missed }
+func isUnverified(f harness.FaultRecord) bool { return !f.Evidence.IsVerified() && !f.Evidence.Missed }
 
 // isUnfinishedChangeOrHook reports whether a fault is a membership change or hook that the store
 // did not finish.

@@ -122,7 +122,10 @@ func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 		s := newFakeStore()
 		_, err := launch.Run(t.Context(), launch.Job{
 			Test: engine.Test{Nemesis: "pause", Time: 20 * time.Second},
-			Env:  launch.Env{There: s, Store: s.describe(), Results: t.TempDir(), Series: new(launch.Series), NoLoad: true},
+			Env: launch.Env{
+				ExternalNodes: s, Store: s.describe(), Results: t.TempDir(), Series: new(launch.Series),
+				NoLoad: true,
+			},
 		})
 		if err != nil || s.pauses.Load() == 0 || len(s.values) > 0 {
 			t.Errorf("got %d pauses, the values %v, and %v; want some pauses, no values and no error",
@@ -151,7 +154,7 @@ func TestStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 		h.finishAttempt(t.Context(), endedAttempt(r, harness.Unknown, c.control))
 		got, err := hunt.Merge(h.Folder, false)
 		if err != nil || len(got.Groups) != 1 || got.Groups[0].Name != c.name || got.Tally.Seeds != 1 ||
-			!strings.Contains(got.Groups[0].Says, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
+			!strings.Contains(got.Groups[0].Problem, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
 			t.Errorf("want %q, got %s: %+v, %v", c.says, got.Verdict, got.Groups, err)
 		}
 		if cell := got.Tally.Grid[hunt.WholeClusterRow]["membership"]; strings.Join(cell.Failures, "") != c.name {

@@ -73,8 +73,8 @@ func withChoices(t, from engine.Test) engine.Test {
 	t.Overlap, t.FaultTime, t.GapTime = from.Overlap, from.FaultTime, from.GapTime
 	t.FaultsUntil, t.OpsUntil = from.FaultsUntil, from.OpsUntil
 	t.Nodes, t.UpgradeFrom = from.Nodes, from.UpgradeFrom
-	t.Availability, t.Pace.Settle = from.Availability, from.Pace.Settle
-	t.Pace.Notice = cmp.Or(from.Pace.Notice, t.Pace.Notice)
+	t.Availability, t.TimeLimits.Settle = from.Availability, from.TimeLimits.Settle
+	t.TimeLimits.Notice = cmp.Or(from.TimeLimits.Notice, t.TimeLimits.Notice)
 	return t
 }
 
@@ -130,7 +130,7 @@ func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 // useSmallestCluster moves the round to the smallest cluster. A claim of availability may count on
 // more nodes.
 func (r *round) useSmallestCluster(o launch.Offer) {
-	r.Nodes = o.Smallest
+	r.Nodes = o.SmallestCluster
 	setDefault(&r.Availability, "none")
 }
 
@@ -139,7 +139,7 @@ func (r *round) useSmallestCluster(o launch.Offer) {
 func (r *round) useClusterSize(nodes int, o launch.Offer) {
 	if slices.Contains(o.Sizes, nodes) {
 		r.Nodes = nodes
-	} else if o.Smallest > 0 && nodes == o.Smallest {
+	} else if o.SmallestCluster > 0 && nodes == o.SmallestCluster {
 		r.useSmallestCluster(o)
 	}
 }
@@ -178,7 +178,7 @@ func (r round) describe(workload string) string {
 	switch r.Purpose {
 	case forSearch, forRapidFaults:
 		if r.isLongPartition() {
-			text += fmt.Sprintf(" for more than %v", r.Pace.Notice)
+			text += fmt.Sprintf(" for more than %v", r.TimeLimits.Notice)
 		}
 		if r.Purpose == forRapidFaults && r.Pattern == rapidFaultsPattern.name {
 			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")

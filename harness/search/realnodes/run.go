@@ -159,7 +159,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	a.Result, err = launch.Run(ctx, launch.Job{Test: t, Env: h.newRunEnv(a, c)})
 	presumed := verdict.Presume(a.Result)
 	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
-	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
+	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.StartsNodes))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
 	a.missedDeadline = isPastDeadline(ctx)
 	a.cutOff = a.saysNothing()
@@ -250,7 +250,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 		return
 	}
 
-	time.AfterFunc(p.Remaining+cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
+	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
 	if h.FailFast && h.baseline == nil {
 		a.control.EndLoad(errEnough)
 	}
@@ -302,5 +302,5 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 func (e *logEntry) mustKeepRunFolder() bool {
 	f := e.Finding
 	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
-		!f.Cut && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)
+		!f.EndedEarly && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)
 }

@@ -34,7 +34,7 @@ type simulatedHunt struct {
 }
 
 func newSimulatedHunt(store simulatedStore, budget time.Duration, random *rand.Rand) *simulatedHunt {
-	offer := launch.Offer{Own: true, Repairs: true, Nodes: len(simulatedNodes), Workloads: simulatedWorkloads}
+	offer := launch.Offer{StartsNodes: true, Repairs: true, Nodes: len(simulatedNodes), Workloads: simulatedWorkloads}
 	for _, kind := range simulatedKinds {
 		offer.Faults = append(offer.Faults, launch.FaultChoice{Kind: kind, Names: []string{"one", "all"}})
 	}

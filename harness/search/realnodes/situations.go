@@ -24,7 +24,7 @@ var situations = []situation{
 	slowDetection,
 	{"a second crash during recovery", crashPointsPattern, crashRecovery, func(a *attempt) bool {
 		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
-			return f.Evidence.Proven() && f.Evidence.Reached != nil && f.Evidence.Reached.Starting
+			return f.Evidence.IsVerified() && f.Evidence.Reached != nil && f.Evidence.Reached.Starting
 		})
 	}},
 	{"a replica that was down during thousands of writes", farBehindPattern, killAbsent, func(a *attempt) bool {
@@ -69,7 +69,7 @@ func (p *planner) isUntried(s situation) bool { return len(p.finishedEntriesOf(s
 // finishedEntriesOf returns the entries of the seeds that had a pattern, and were not cut off.
 func (p *planner) finishedEntriesOf(pt *faultPattern) []*logEntry {
 	return filter(p.log, func(e *logEntry) bool {
-		return e.Round.Pattern == pt.name && e.Finding != nil && !e.Extra && !e.Finding.Cut
+		return e.Round.Pattern == pt.name && e.Finding != nil && !e.Extra && !e.Finding.EndedEarly
 	})
 }
 

@@ -162,7 +162,7 @@ func (s *persistentState) renameFailure(names []string) {
 }
 
 func (s *persistentState) addRun(e logEntry, today string) {
-	if !e.Extra && !e.Finding.Cut {
+	if !e.Extra && !e.Finding.EndedEarly {
 		s.Rounds++
 	}
 

@@ -85,7 +85,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 
 	e.Round.Test, e.Round.Faults = first.Round.Test, first.Round.Faults
 	if f.Verdict == harness.Unknown { // the control run decides on the seed
-		f.Failures, f.Limits, f.Record, f.Thin = e.Finding.Failures, nil, e.Finding.Record, false
+		f.Failures, f.Limits, f.Record, f.LacksCoverage = e.Finding.Failures, nil, e.Finding.Record, false
 		f.Reasons, f.Claims = []string{"the " + what + doubt}, nil // it ended before its checks
 		e.Finding, e.Extra, e.Replaces = &f, false, append(e.Replaces, e.Round.Answers)
 	} else if doubt != "" {
@@ -102,7 +102,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 
 	named := p.newTriage().Classify([]failure.Instance{s.asLivenessAnomaly()})[0]
 	g := hunt.GroupOf(named, example)
-	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
+	g.Problem = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."
 	if len(s.Others) > 0 {
 		g.Caveat += " The run also had these faults: " + strings.Join(s.Others, ", ") + "."
@@ -110,7 +110,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 
 	e.Finding.Verdict, e.Finding.Failures = harness.Invalid, append(e.Finding.Failures, g)
 	e.Finding.Known = !slices.ContainsFunc(e.Finding.Failures, p.isNewFailure)
-	e.Finding.After, e.Finding.Cut = p.elapsed+control.took, false
+	e.Finding.After, e.Finding.EndedEarly = p.elapsed+control.took, false
 	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
 		e.Suspects = []suspect{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: first.Round.asRun()}}

@@ -93,7 +93,7 @@ func (s *suspect) knownName(known failure.Known) string {
 // bugName is the same for the suspects that may well be symptoms of one bug, if one replay shows them:
 // those that need the same faults, or else those of one anomaly or key.
 func (s *suspect) bugName() string {
-	return cmp.Or(strings.Join(s.neededKinds, ","), failure.AnomalyKind(cmp.Or(s.Group.Beside, s.Group.Name)))
+	return cmp.Or(strings.Join(s.neededKinds, ","), failure.AnomalyKind(cmp.Or(s.Group.SameCauseAs, s.Group.Name)))
 }
 
 // isProbablySameBug reports whether a suspect has the faults of a regression, and a symptom that most
@@ -107,7 +107,7 @@ func (s *suspect) isProbablySameBug(regression *suspect, proof *replayTest) bool
 	}
 
 	switch {
-	case s.Group.Beside == regression.Group.Name, regression.Group.Beside == s.Group.Name:
+	case s.Group.SameCauseAs == regression.Group.Name, regression.Group.SameCauseAs == s.Group.Name:
 		return true
 	case !containsAll(possible, regression.neededKinds):
 		return false

@@ -40,7 +40,7 @@ func TestReplayedFaultWaitsForItsEvent(t *testing.T) {
 			store := s.describe()
 			store.Crashes.Events = map[string]string{"handoff": "from n3$"}
 			res, err := replay.RunCase(t.Context(), c.Encode(), replay.Options{
-				Env: launch.Env{Store: store, There: s},
+				Env: launch.Env{Store: store, ExternalNodes: s},
 			})
 			if err != nil || res.Verdict != harness.Valid {
 				t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
@@ -69,7 +69,7 @@ func TestRotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
 		s := newFakeStore()
 		res, err := launch.Run(t.Context(), launch.Job{
 			Test: engine.Test{Nemesis: "partition=rotating", Rate: 10},
-			Env:  launch.Env{Store: s.describe(), There: slowHealCluster{s}},
+			Env:  launch.Env{Store: s.describe(), ExternalNodes: slowHealCluster{s}},
 		})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
@@ -98,7 +98,7 @@ func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
 			s.undeletes = undeletes
 			res, err := launch.Run(t.Context(), launch.Job{
 				Test: engine.Test{Nemesis: "kill=rotating", Workload: "delete"},
-				Env:  launch.Env{Store: s.describe(), There: slowRestartCluster{s}},
+				Env:  launch.Env{Store: s.describe(), ExternalNodes: slowRestartCluster{s}},
 			})
 			if err != nil || res.Verdict != want {
 				t.Fatalf("got %v, %q; want the verdict %s", err, res.Reasons, want)

@@ -112,7 +112,7 @@ type replayFunc func(ctx context.Context, results string, h launch.Hooks) (harne
 func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, error) {
 	cluster := r.Cluster
 	if cluster == "" {
-		cluster = p.World
+		cluster = p.Backend
 	}
 
 	c, shrunk, err := trial.Load(dir)
@@ -156,9 +156,9 @@ func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, 
 		inexact = "on real machines a replay repeats the seed's operations and the faults, not their timing"
 	case !launch.IsDeterministic(cluster):
 		inexact = fmt.Sprintf("on the %s cluster the order of simultaneous events is not deterministic", cluster)
-	case p.World != cluster:
+	case p.Backend != cluster:
 		inexact = fmt.Sprintf("the stored run used the %s cluster, whose timing the %s cluster does not reproduce",
-			p.World, cluster)
+			p.Backend, cluster)
 	case edited:
 		inexact = "its schedule was edited, so this is a different run"
 	}

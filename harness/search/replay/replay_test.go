@@ -47,7 +47,7 @@ func configForSeed(cluster string, seed int) suite.Config {
 // A seed gives the same history and packet checksum for any GOMAXPROCS. CARTWHEEL_REPLAY_SEEDS
 // sets the number of seeds.
 func TestSeedGivesTheSameHistoryOnAnyNumberOfProcessors(t *testing.T) {
-	for _, cluster := range []string{sim.World, sim.WorldGRPC} {
+	for _, cluster := range []string{sim.Backend, sim.BackendGRPC} {
 		t.Run(cluster, func(t *testing.T) { checkDeterministicHistory(t, cluster) })
 	}
 }
@@ -99,7 +99,7 @@ func checkDeterministicHistory(t *testing.T, cluster string) {
 func TestRunsLeaveNoGoroutinesAndNoMemory(t *testing.T) {
 	run := func(seed int) {
 		t.Helper()
-		k := configForSeed([]string{sim.World, sim.WorldGRPC}[seed%2], seed)
+		k := configForSeed([]string{sim.Backend, sim.BackendGRPC}[seed%2], seed)
 		k.Time = 3 * time.Second
 		if _, err := runConfig(t.Context(), k, launch.Hooks{}); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

@@ -39,13 +39,13 @@ type ShrinkOptions struct {
 
 // ShrinkResult is the result of [Shrink].
 type ShrinkResult struct {
-	Checker string // the checker that reports the anomaly
-	Kind    string // the kind of anomaly
-	From    shrink.Size
-	Outcome shrink.Outcome
-	Result  harness.Result // of the smallest case, as a run of its own
-	Chances int            // attempts per case on real nodes; 0 in simulation, where one decides
-	Replays string         // on real nodes: how often the run failed again, as a phrase
+	Checker          string // the checker that reports the anomaly
+	Kind             string // the kind of anomaly
+	From             shrink.Size
+	Outcome          shrink.Outcome
+	Result           harness.Result // of the smallest case, as a run of its own
+	RunsPerCandidate int            // attempts per case on real nodes; 0 in simulation, where one decides
+	Replays          string         // on real nodes: how often the run failed again, as a phrase
 	// on real nodes: the workloads that are left, if some were dropped
 	Workload string
 	// on real nodes: runs without faults have passed too often for the rate of the anomaly
@@ -55,8 +55,8 @@ type ShrinkResult struct {
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
 // as a new run. It works in simulation (a sim-grpc run stays in that tier). A run that no
 // simulation can repeat uses its original cluster, with fewer faults and a shorter load.
-// [shrink.ErrNotShown] means that the anomaly did not reproduce; engine.ErrInvalid, that there is nothing to
-// shrink. When ctx ends, the smallest case so far is stored.
+// [shrink.ErrNotShown] means that the anomaly did not reproduce; engine.ErrInvalid, that there is
+// nothing to shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s ShrinkOptions) (ShrinkResult, error) {
 	stored, h, err := s.recheckStoredRun(ctx)
 	if err != nil {
@@ -87,8 +87,8 @@ func Shrink(ctx context.Context, s ShrinkOptions) (ShrinkResult, error) {
 		return out, err
 	}
 
-	s.notef("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.World)
-	if out.Outcome, err = s.searchSmallerCase(ctx, t, stored.Plan.World, c); err != nil {
+	s.notef("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.Backend)
+	if out.Outcome, err = s.searchSmallerCase(ctx, t, stored.Plan.Backend, c); err != nil {
 		return out, err
 	}
 
@@ -138,7 +138,7 @@ func trialFromPlan(p harness.Plan, checker, kind string) (*trial.Trial, error) {
 		return nil, err
 	}
 
-	w.Store, w.Terms.Pace = p.Store, p.Terms.Pace
+	w.Store, w.Terms.TimeLimits = p.Store, p.Terms.TimeLimits
 	if w.Read != p.Read || w.Write != p.Write {
 		w.Read, w.Write = p.Read, p.Write
 		w.Invoke = w.Perform
@@ -154,7 +154,7 @@ func trialFromPlan(p harness.Plan, checker, kind string) (*trial.Trial, error) {
 			n, _ := engine.ComposeNemeses(p.Nemesis, "", schedule.Timing{}) // validated above
 			return n
 		},
-		GRPC:    p.World == sim.WorldGRPC,
+		GRPC:    p.Backend == sim.BackendGRPC,
 		Checker: checker,
 		Kind:    kind,
 		Control: p.Control,
@@ -179,7 +179,7 @@ func (s ShrinkOptions) searchSmallerCase(
 	limited, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 
-	out, err := shrink.Shrink(limited, c, shrink.Options{Judge: t.Judge, Progress: s.OnTry})
+	out, err := shrink.Shrink(limited, c, shrink.Options{ShowsAnomaly: t.ShowsAnomaly, Progress: s.OnTry})
 	if limited.Err() != nil && out.Tries == 0 { // timed out at once, but c is known to fail
 		err = nil
 	}
@@ -203,7 +203,7 @@ func (s ShrinkOptions) findReproducingSeed(
 
 	var lastErr error
 	for i := range seeds {
-		shows, err := t.Judge(ctx, c)
+		shows, err := t.ShowsAnomaly(ctx, c)
 		switch {
 		case err != nil:
 			return c, i, fmt.Errorf("repeat the run: %w", err)
@@ -213,8 +213,8 @@ func (s ShrinkOptions) findReproducingSeed(
 			}
 			return c, i + 1, nil
 		}
-		if t.Last() != nil {
-			lastErr = fmt.Errorf("; the last run failed: %w", t.Last())
+		if t.LastError() != nil {
+			lastErr = fmt.Errorf("; the last run failed: %w", t.LastError())
 		}
 		c.Seed++
 	}

@@ -61,7 +61,7 @@ func (s ShrinkOptions) shrinkOnRealNodes(
 
 	out.Outcome = shrink.Outcome{Case: best.Case.ToShrinkCase(p), Tries: runs, Minimal: best.Minimal}
 	out.Result, out.Replays = best.Result, best.Replays
-	out.Chances, out.NeedsFault = best.RunsPerCandidate, best.NeedsFault
+	out.RunsPerCandidate, out.NeedsFault = best.RunsPerCandidate, best.NeedsFault
 	if left := best.Case.Test.Workload; left != t.Workload {
 		out.Workload = left
 	}

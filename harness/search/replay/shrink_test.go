@@ -74,7 +74,7 @@ func shrinkToFewOperations(t *testing.T, clusterKind string) (ShrinkResult, erro
 }
 
 func TestStoredRunIsShrunkAndReplayed(t *testing.T) {
-	for _, clusterKind := range []string{sim.World, sim.WorldGRPC} {
+	for _, clusterKind := range []string{sim.Backend, sim.BackendGRPC} {
 		t.Run(clusterKind, func(t *testing.T) { checkShrinkAndReplay(t, clusterKind) })
 	}
 }
@@ -91,10 +91,10 @@ func checkShrinkAndReplay(t *testing.T, clusterKind string) {
 		t.Fatalf("got %s %s: from %s to %s; want not-linearizable, from at least 50 steps to at most 4 in 2 threads",
 			got.Checker, got.Kind, got.From, size)
 	}
-	if p := got.Result.Plan; p.World != clusterKind || p.Suite != "register-weak-shrunk" ||
+	if p := got.Result.Plan; p.Backend != clusterKind || p.Suite != "register-weak-shrunk" ||
 		p.Repeat != "bin/cartwheel shrink --budget 0s --mutant M0 "+plaintext.ShellWord(got.Result.Dir) {
 		t.Errorf("world %q, suite %q, repeat %q; want %q, register-weak-shrunk and a shrink command",
-			p.World, p.Suite, p.Repeat, clusterKind)
+			p.Backend, p.Suite, p.Repeat, clusterKind)
 	}
 
 	for _, file := range []string{"history.jsonl", "verdict.json", "index.html", trace.File, trial.File} {
@@ -119,18 +119,18 @@ func checkShrinkAndReplay(t *testing.T, clusterKind string) {
 // A run from another backend is tried with several simulation seeds. If none reproduces it, the
 // error says so.
 func TestRealRunIsReproducedInSimulation(t *testing.T) {
-	small, err := shrinkToFewOperations(t, sim.World)
+	small, err := shrinkToFewOperations(t, sim.Backend)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	dir := small.Result.Dir
-	rewriteStoredPlan(t, dir, func(p *harness.Plan) { p.World = "docker" })
+	rewriteStoredPlan(t, dir, func(p *harness.Plan) { p.Backend = "docker" })
 	var notes []string
 	env := launch.Env{Results: t.TempDir()}
 	env.Note = func(s string) { notes = append(notes, s) }
 	got, err := Shrink(t.Context(), ShrinkOptions{Path: dir, Env: env})
-	if err != nil || got.Result.Plan.World != "sim" {
+	if err != nil || got.Result.Plan.Backend != "sim" {
 		t.Fatalf("got %v, %+v; want a simulated run", err, got.Result.Plan)
 	}
 
@@ -167,7 +167,7 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 	}{
 		{name: "no anomaly", s: ShrinkOptions{Path: valid.Dir}, want: "no anomaly to keep"},
 		{
-			name: "another anomaly", s: ShrinkOptions{Path: runWithStaleReads(t, sim.World), Anomaly: "lost-write"},
+			name: "another anomaly", s: ShrinkOptions{Path: runWithStaleReads(t, sim.Backend), Anomaly: "lost-write"},
 			want: "only not-linearizable",
 		},
 	} {

@@ -173,7 +173,7 @@ func (s *minimization) shrinkFaultsAndLoad(ctx context.Context, p harness.Plan) 
 	}
 
 	reproduced := true
-	o.Judge = func(ctx context.Context, c shrink.Case) (bool, error) {
+	o.ShowsAnomaly = func(ctx context.Context, c shrink.Case) (bool, error) {
 		if reproduced {
 			// Shrink first checks the case that it was given, which has already been reproduced.
 			reproduced = false

@@ -43,7 +43,7 @@ func (c Case) whyUntested(res harness.Result) string {
 	for _, kind := range failure.FaultKinds(res.Plan.Schedule) {
 		needed := slices.Contains(c.faultKinds(), kind) || res.Verdict != harness.Invalid
 		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
-			return failure.FaultKind(r.Fault) == kind && (r.Evidence.Proven() || !needed && r.Evidence.Injected > 0)
+			return failure.FaultKind(r.Fault) == kind && (r.Evidence.IsVerified() || !needed && r.Evidence.Injected > 0)
 		}) {
 			return "no fault of the kind " + kind + " was verified"
 		}

@@ -44,7 +44,7 @@ func (r Run) WithOnlyKinds(kinds []string) Run {
 // That requires that no fault changes the cluster permanently.
 func (r Run) CanRepeatFaults() bool {
 	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
-		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
+		return f.Upgrade || f.Does(harness.ChangesMembers|harness.ImpairsDisk)
 	})
 }
 

@@ -12,16 +12,16 @@ import (
 // ErrNotShown means that the original case does not show the anomaly.
 var ErrNotShown = errors.New("the anomaly does not show")
 
-// A Judge runs a case and reports whether it still shows the anomaly. An error ends the search.
-type Judge func(ctx context.Context, c Case) (shows bool, err error)
+// A Predicate runs a case and reports whether it still shows the anomaly. An error ends the search.
+type Predicate func(ctx context.Context, c Case) (shows bool, err error)
 
 // Options say how to search. Judge is required.
 type Options struct {
-	Judge    Judge
-	NodesMin int            // smallest number of nodes; default 3
-	TriesMax int            // maximum calls of Judge; default 100000
-	GapMin   time.Duration  // pauses are not shortened below this; default 10ms
-	Progress func(Progress) // called after each call of Judge; optional
+	ShowsAnomaly Predicate
+	NodesMin     int            // smallest number of nodes; default 3
+	TriesMax     int            // maximum calls of Judge; default 100000
+	GapMin       time.Duration  // pauses are not shortened below this; default 10ms
+	Progress     func(Progress) // called after each call of Judge; optional
 }
 
 // Progress describes the current state of the search.
@@ -136,7 +136,7 @@ func (s *shrinker) runAndKeepIfFailing(ctx context.Context, c Case) bool {
 		return false
 	}
 
-	shows, err := s.o.Judge(ctx, c)
+	shows, err := s.o.ShowsAnomaly(ctx, c)
 	switch {
 	case err != nil && ctx.Err() != nil: // it was interrupted, so there is no result
 		return false

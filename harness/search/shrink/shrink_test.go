@@ -89,7 +89,7 @@ func TestShrinkRemovesUnneededParts(t *testing.T) {
 		c := caseGenerator(t)
 		before := c.fingerprint()
 		puts, faults := drawRequiredParts(t, c)
-		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool, error) {
+		out, err := Shrink(t.Context(), c, Options{ShowsAnomaly: func(_ context.Context, c Case) (bool, error) {
 			if err := c.Validate(); err != nil {
 				t.Fatalf("a candidate that cannot be played: %v", err)
 			}
@@ -136,7 +136,7 @@ func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 			return sum%3 != 0 || len(c.Steps) > 50, nil
 		}
 
-		first, err := Shrink(t.Context(), c, Options{Judge: fickle})
+		first, err := Shrink(t.Context(), c, Options{ShowsAnomaly: fickle})
 		if errors.Is(err, ErrNotShown) {
 			return
 		}
@@ -157,7 +157,7 @@ func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 			}
 		}
 
-		again, err := Shrink(t.Context(), c, Options{Judge: fickle})
+		again, err := Shrink(t.Context(), c, Options{ShowsAnomaly: fickle})
 		if err != nil || again.Case.fingerprint() != first.Case.fingerprint() || again.Tries != first.Tries {
 			t.Errorf("another search gave another outcome: %+v and %+v", first, again)
 		}
@@ -169,7 +169,7 @@ func TestNoCaseRunsTwice(t *testing.T) {
 		c := caseGenerator(t)
 		puts, faults := drawRequiredParts(t, c)
 		seen := make(map[string]bool)
-		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool, error) {
+		out, err := Shrink(t.Context(), c, Options{ShowsAnomaly: func(_ context.Context, c Case) (bool, error) {
 			if seen[c.fingerprint()] {
 				t.Errorf("judged twice: %+v", c)
 			}
@@ -211,7 +211,7 @@ func TestSearchEndsWithItsBudget(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			judged := 0
-			o := Options{Judge: func(_ context.Context, c2 Case) (bool, error) {
+			o := Options{ShowsAnomaly: func(_ context.Context, c2 Case) (bool, error) {
 				if judged++; c.byCtx && judged == c.tries {
 					cancel()
 				}
@@ -233,7 +233,7 @@ func TestSearchEndsWithItsBudget(t *testing.T) {
 func TestInterruptedTryIsIgnored(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	judged := 0
-	out, err := Shrink(ctx, sixtyStepCase(), Options{Judge: func(ctx context.Context, _ Case) (bool, error) {
+	out, err := Shrink(ctx, sixtyStepCase(), Options{ShowsAnomaly: func(ctx context.Context, _ Case) (bool, error) {
 		if judged++; judged == 3 {
 			cancel()
 			return true, ctx.Err()
@@ -248,7 +248,7 @@ func TestInterruptedTryIsIgnored(t *testing.T) {
 func TestJudgeErrorEndsTheSearch(t *testing.T) {
 	broken := errors.New("broken")
 	judged := 0
-	out, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(context.Context, Case) (bool, error) {
+	out, err := Shrink(t.Context(), sixtyStepCase(), Options{ShowsAnomaly: func(context.Context, Case) (bool, error) {
 		if judged++; judged == 4 {
 			return false, broken
 		}
@@ -260,7 +260,7 @@ func TestJudgeErrorEndsTheSearch(t *testing.T) {
 }
 
 func TestErrNotShownIsDistinctFromInvalidCase(t *testing.T) {
-	_, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(context.Context, Case) (bool, error) {
+	_, err := Shrink(t.Context(), sixtyStepCase(), Options{ShowsAnomaly: func(context.Context, Case) (bool, error) {
 		return false, nil
 	}})
 	if !errors.Is(err, ErrNotShown) {
@@ -269,20 +269,21 @@ func TestErrNotShownIsDistinctFromInvalidCase(t *testing.T) {
 	c := sixtyStepCase()
 	c.Steps[3].Thread = 9
 	judge := func(context.Context, Case) (bool, error) { return true, nil }
-	if _, err := Shrink(t.Context(), c, Options{Judge: judge}); err == nil || errors.Is(err, ErrNotShown) {
+	if _, err := Shrink(t.Context(), c, Options{ShowsAnomaly: judge}); err == nil || errors.Is(err, ErrNotShown) {
 		t.Errorf("a step of nobody: got %v; want an error other than ErrNotShown", err)
 	}
 }
 
 // Two clients are not merged if the anomaly needs both.
 func TestClientsThatAreNeededStay(t *testing.T) {
-	out, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(_ context.Context, c Case) (bool, error) {
-		asked := make(map[int]bool)
-		for _, s := range c.Steps {
-			asked[s.Thread] = true
-		}
-		return len(asked) >= 2 && len(c.Nodes) >= 4, nil
-	}})
+	out, err := Shrink(t.Context(), sixtyStepCase(),
+		Options{ShowsAnomaly: func(_ context.Context, c Case) (bool, error) {
+			asked := make(map[int]bool)
+			for _, s := range c.Steps {
+				asked[s.Thread] = true
+			}
+			return len(asked) >= 2 && len(c.Nodes) >= 4, nil
+		}})
 	if got := out.Case.Size(); err != nil || got.Threads != 2 || got.Steps != 2 || got.Nodes != 4 {
 		t.Errorf("got %v, %v; want 2 threads, 2 steps and 4 nodes", got, err)
 	}

@@ -101,7 +101,7 @@ func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 			t.limits.withheldResponse,
 		)
 
-		var b *bridge.Broken
+		var b *bridge.ProtocolError
 		switch {
 		case err == nil:
 			return violationf(
@@ -188,7 +188,7 @@ func (t *clientTester) checkUnansweredWrite(ctx context.Context, f string, mute 
 	}
 
 	const happened = "the store got a %s, its answer was lost, and the client answered %s"
-	var b *bridge.Broken
+	var b *bridge.ProtocolError
 	switch {
 	case err == nil:
 		return violationf("answer ok only if the store acknowledged it", happened, f, harness.OK)

@@ -35,7 +35,7 @@ func causeOf(r rule, err error) Cause {
 	if blamed, ok := errors.AsType[blamedError](err); ok {
 		return blamed.cause
 	}
-	if broken, ok := errors.AsType[*bridge.Broken](err); ok && broken.Rule != "" || isStoreIndependent(r) {
+	if broken, ok := errors.AsType[*bridge.ProtocolError](err); ok && broken.Rule != "" || isStoreIndependent(r) {
 		return CauseClient
 	}
 	return CauseClientOrStore

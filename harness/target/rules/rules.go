@@ -88,7 +88,7 @@ const putRule = "returns the value that was put"
 func allRules() []rule {
 	get, put, cas, add, list := harness.Get, harness.Put, harness.CAS, harness.Add, harness.Append
 	return []rule{
-		{bridge.Ends, nil, checkExit},
+		{bridge.RuleExitsAtEOF, nil, checkExit},
 		{"returns no value for a missing key", []string{get}, checkMissingKey},
 		{putRule, []string{get, put}, checkPut},
 		{"overwrites a value with a put", []string{get, put}, checkOverwrite},
@@ -206,7 +206,7 @@ func (t *clientTester) missingFunctions(r rule) []string {
 
 // resultFromError converts the error of a check into a result.
 func resultFromError(r rule, err error) Result {
-	var broken *bridge.Broken
+	var broken *bridge.ProtocolError
 	var s skipError
 	switch {
 	case errors.As(err, &s):
@@ -230,18 +230,21 @@ func resultFromError(r rule, err error) Result {
 // gets an address where nothing listens.
 func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) bool {
 	err := t.options.Check()
-	var broken *bridge.Broken
+	var broken *bridge.ProtocolError
 	if err == nil {
 		nowhere, greetErr := closedLoopbackAddress()
 		if err = greetErr; err == nil {
-			t.abilities, err = t.options.Ask(ctx, t.helloWithAddress(nowhere))
+			t.abilities, err = t.options.ReadAbilities(ctx, t.helloWithAddress(nowhere))
 		}
 	}
 	if ctx.Err() != nil {
 		return false
 	}
 
-	first, at := []string{bridge.Starts, bridge.Greets, bridge.Speaks, bridge.Names}, bridge.Greets
+	first, at := []string{
+		bridge.RuleStarts, bridge.RuleGreetsFirst, bridge.RuleProtocolVersion,
+		bridge.RuleKnownFunctions,
+	}, bridge.RuleGreetsFirst
 	if errors.As(err, &broken) && slices.Contains(first, broken.Rule) {
 		at = broken.Rule
 	}

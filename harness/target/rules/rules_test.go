@@ -36,7 +36,7 @@ func results(t *testing.T, l timeLimits, tried []rule, o bridge.Options) (all []
 func resultsWith(t *testing.T, c Claims, l timeLimits, tried []rule, o bridge.Options) (all []Result, left int) {
 	t.Helper()
 	store, address := bridgetest.Serve(t)
-	o.Farewell = 5 * time.Second // the machine may be busy
+	o.ExitTimeout = 5 * time.Second // the machine may be busy
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 
@@ -214,7 +214,7 @@ func TestSeededClientBugsAreDetected(t *testing.T) {
 			bridgetest.WriteScript(t, program, wrong)
 			o := bridge.Options{Command: []string{program}, Env: []string{python}}
 			if b.name == "greets late" {
-				o.Greeting = 2 * time.Second
+				o.GreetingTimeout = 2 * time.Second
 			}
 			if b.argument != "" {
 				o.Command = append(o.Command, b.argument)

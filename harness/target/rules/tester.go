@@ -65,7 +65,7 @@ func (s skipError) Error() string { return string(s) }
 
 // violationf returns an error for the rule that is being checked.
 func violationf(remedy, format string, args ...any) error {
-	return &bridge.Broken{Problem: fmt.Sprintf(format, args...), Remedy: remedy}
+	return &bridge.ProtocolError{Problem: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
 func (t *clientTester) supports(f string) bool { return t.abilities.Has(f) }
@@ -97,7 +97,7 @@ func (t *clientTester) expectSuccess(ctx context.Context, op harness.Op) (harnes
 	}
 
 	got, err := t.expectSuccessWith(ctx, t.client, op)
-	if b := (*bridge.Broken)(nil); errors.As(err, &b) && b.Rule != "" {
+	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) && b.Rule != "" {
 		// Reopen the client, so that its restart does not count against the next operation.
 		_ = t.client.Close()
 		t.client = nil
@@ -107,7 +107,7 @@ func (t *clientTester) expectSuccess(ctx context.Context, op harness.Op) (harnes
 
 func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harness.Op) (harness.Reading, error) {
 	got, err := t.doWithTimeout(ctx, c, op, t.limits.answer)
-	var b *bridge.Broken
+	var b *bridge.ProtocolError
 	if err == nil || errors.As(err, &b) || errors.Is(err, harness.ErrOtherValue) {
 		return got, err
 	}
@@ -136,7 +136,7 @@ func (w wrongValuesError) Unwrap() error { return w.error }
 
 // problemText returns what went wrong, without the remedy.
 func problemText(err error) string {
-	if b := (*bridge.Broken)(nil); errors.As(err, &b) {
+	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) {
 		return b.Problem
 	}
 	return err.Error()

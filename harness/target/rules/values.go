@@ -231,7 +231,7 @@ func wrapWithExampleName(name string, err error) error {
 		return blamedError{wrapWithExampleName(name, blamed.error), blamed.cause}
 	}
 
-	var b *bridge.Broken
+	var b *bridge.ProtocolError
 	if !errors.As(err, &b) {
 		return fmt.Errorf("%s: %w", name, err)
 	}

@@ -34,7 +34,7 @@ func Separate(
 		Under(finding.Terms) harness.Checker
 	})
 
-	f := batch.Check(ctx, checker.Under(finding.Terms{Collects: t.Collects}), h)
+	f := batch.Check(ctx, checker.Under(finding.Terms{CollectsTombstones: t.CollectsTombstones}), h)
 	if f.Checker = checkerName; f.Verdict != harness.Invalid {
 		return f, nil
 	}

@@ -157,7 +157,7 @@ func TestCollisionsAreToldFromOtherLostWrites(t *testing.T) {
 }
 
 func TestRunReportsCollisionsWithTheirClocks(t *testing.T) {
-	plan := harness.Plan{Terms: harness.Terms{Promise: harness.SiblingsKept}}
+	plan := harness.Plan{Terms: harness.Terms{Model: harness.SiblingsKept}}
 	w := harness.Workload{Checkers: []harness.Checker{checker.LostWrites()}}
 	res := runner.Check(t.Context(), plan, w, new(store).record(1), time.Minute)
 

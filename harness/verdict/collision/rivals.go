@@ -63,11 +63,11 @@ func (k clockedKey) seenBy(w *index.Write) (seen []int32) {
 
 	read := &k.Answers[w.From]
 	for _, d := range k.Deletes {
-		if read.Shown > read.Live && k.Writes[d].Effective() && k.Writes[d].Inv < read.Inv {
+		if read.SiblingCount > read.Live && k.Writes[d].Effective() && k.Writes[d].Inv < read.Inv {
 			seen = append(seen, d)
 		}
 	}
-	return slices.DeleteFunc(append(seen, k.Seen(read)...), func(s int32) bool { return s < 0 })
+	return slices.DeleteFunc(append(seen, k.ObservedWrites(read)...), func(s int32) bool { return s < 0 })
 }
 
 func (k clockedKey) nodeOf(w *index.Write) harness.NodeID { return k.Lines[w.Inv].Node }

@@ -31,7 +31,10 @@ func withQuorumCheckers(m checker.Model, p harness.ConsistencyModel) (checker.Mo
 	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
 		// A history does not say whether its store collects tombstones or repeats writes, so allow
 		// both.
-		strict := checker.Claims{Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true}
+		strict := checker.Claims{
+			Mode: checker.Strict, ThroughNodes: true, CollectsTombstones: true,
+			MayApplyTwice: true,
+		}
 		recency := property.WithDiskLossExemption(checker.Under(strict, checker.Recency())[0])
 		m.Checkers = func() []harness.Checker {
 			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }

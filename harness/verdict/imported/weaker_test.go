@@ -125,7 +125,7 @@ func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.F
 	}
 
 	w, err := kv.New(k.workload, harness.Terms{
-		Promise: harness.ConsistencyModel(model),
+		Model: harness.ConsistencyModel(model),
 		Abilities: harness.Abilities{
 			Can:      []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Append},
 			Contexts: k.model == "mvr",

@@ -41,9 +41,9 @@ type Reply struct {
 	Error string                       `json:"error,omitempty"`
 }
 
-// Ask sends a request to the shaper in this network namespace and returns its counts. It waits up
-// to 10 s for a shaper that is starting.
-func Ask(ctx context.Context, q Request) (Reply, error) {
+// SendRequest sends a request to the shaper in this network namespace and returns its counts. It
+// waits up to 10 s for a shaper that is starting.
+func SendRequest(ctx context.Context, q Request) (Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 

@@ -15,8 +15,8 @@ import (
 // receiveErrorsMax is how many consecutive receive errors end the shaper.
 const receiveErrorsMax = 100
 
-// Serve shapes packets as requested through [Ask], until ctx is done. It needs CAP_NET_ADMIN and
-// CAP_NET_RAW.
+// Serve shapes packets as requested through [SendRequest], until ctx is done. It needs
+// CAP_NET_ADMIN and CAP_NET_RAW.
 func Serve(ctx context.Context, log *slog.Logger) error {
 	q, err := openQueue(Queue)
 	if err != nil {

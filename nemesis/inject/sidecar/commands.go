@@ -84,7 +84,7 @@ func forwardControlRequests(ctx context.Context, in io.Reader, out io.Writer) er
 		} else if err != nil {
 			return fmt.Errorf("read request: %w", err)
 		}
-		r, err := shaper.Ask(ctx, q)
+		r, err := shaper.SendRequest(ctx, q)
 		if err != nil {
 			r.Error = err.Error()
 		}

@@ -31,7 +31,7 @@ const (
 // A pointWatch is the wait for a thread to reach a point.
 type pointWatch struct {
 	Request
-	harness.Sighting
+	harness.PointStatus
 	heldThread *thread
 
 	earlierPIDs        []int // the processes from before the node's start; nil once it is traced

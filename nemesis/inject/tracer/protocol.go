@@ -37,7 +37,7 @@ type Request struct {
 
 // A Reply answers a [Request].
 type Reply struct {
-	harness.Sighting
+	harness.PointStatus
 	Hits  uint64 `json:"hits,omitempty"` // calls that were delayed or failed since the last Heal
 	Error string `json:"error,omitempty"`
 }

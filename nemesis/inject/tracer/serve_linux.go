@@ -157,7 +157,7 @@ func (s *server) handleRequest(q Request) (r Reply) {
 	}
 
 	if r.Hits += s.hits; s.watch != nil {
-		r.Sighting = s.watch.Sighting
+		r.PointStatus = s.watch.PointStatus
 	}
 	if err != nil {
 		r.Error = err.Error()

@@ -71,7 +71,7 @@ func (w membershipChangeFlags) layoutsBeforeAndAfter(now client.Layout) (from, t
 	for p, list := range now.Partitions {
 		owners[p] = list[:now.Replicas]
 	}
-	if from, err = ring.Restore(ring.Plain(now.Members), owners); err != nil {
+	if from, err = ring.Restore(ring.DefaultRoles(now.Members), owners); err != nil {
 		return nil, nil, err
 	}
 
@@ -104,7 +104,7 @@ func (w membershipChangeFlags) applyToRoles(now []ring.Role) ([]ring.Role, error
 		if !ok || id == "" || !strings.Contains(address, ":") {
 			return nil, fmt.Errorf("%w: --join %q is not of the form id=host:port", errUsage, j)
 		}
-		roles = append(roles, ring.Plain([]store.Member{{ID: store.NodeID(id), Address: address}})...)
+		roles = append(roles, ring.DefaultRoles([]store.Member{{ID: store.NodeID(id), Address: address}})...)
 	}
 
 	for _, set := range []struct {

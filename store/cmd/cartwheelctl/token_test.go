@@ -29,7 +29,7 @@ func TestAdminCommandsNeedTheToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	at := startClusterWith(t, nil, []grpc.ServerOption{grpc.ChainUnaryInterceptor(transport.ForBearers(token.Admits))})
+	at := startClusterWith(t, nil, []grpc.ServerOption{grpc.ChainUnaryInterceptor(transport.RequireAdminToken(token.Admits))})
 	do := func(args ...string) (string, error) {
 		out, _, err := runCtl(t, append(args, at...)...)
 		return out, err

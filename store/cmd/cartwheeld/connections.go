@@ -49,7 +49,10 @@ func (c *connectionPool) get(address string) (*callstream.Client, error) {
 		return nil, err
 	}
 
-	client := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.Frequent, Logger: c.log})
+	client := callstream.NewClient(callstream.ClientOptions{
+		Conn: conn, Methods: transport.FrequentMethods,
+		Logger: c.log,
+	})
 	c.open[address] = client
 	return client, nil
 }

@@ -169,7 +169,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 				addresses = append(addresses, m.Address)
 			}
 			conns.closeAllExcept(s.join, addresses)
-			share.Among(addresses)
+			share.SetMembers(addresses)
 		},
 		OnDrain: func(draining bool) { alive.SetServingStatus("", servingStatus(draining)) },
 		OnDamage: func() {
@@ -191,7 +191,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 			grpc.NumStreamWorkers(streamWorkers),
 		}))
 
-	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines}, servers.servers...)
+	shown.Register(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines}, servers.servers...)
 	endDebug, err := startDebugServer(s, shown.Handler(), n, log)
 	if err != nil {
 		return errors.Join(err, servers.closeUnusedListeners(), n.Close())

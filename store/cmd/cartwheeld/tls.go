@@ -67,14 +67,14 @@ func (s *settings) loadSecurity(log *slog.Logger) (securityOptions, error) {
 	if err != nil {
 		return securityOptions{}, fmt.Errorf("--admin-token-file: %w", err)
 	}
-	secure.intercept = append(secure.intercept, transport.ForBearers(token.Admits))
+	secure.intercept = append(secure.intercept, transport.RequireAdminToken(token.Admits))
 	return secure, nil
 }
 
 // load reads the certificates, if there are any.
 func (s *tlsSettings) load(log *slog.Logger) (securityOptions, error) {
 	if !s.enabled() {
-		plain := grpc.WithTransportCredentials(machine.Dialed(insecure.NewCredentials()))
+		plain := grpc.WithTransportCredentials(machine.WithSocketDial(insecure.NewCredentials()))
 		return securityOptions{dial: []grpc.DialOption{plain}}, nil
 	}
 
@@ -87,6 +87,6 @@ func (s *tlsSettings) load(log *slog.Logger) (securityOptions, error) {
 		server:    []grpc.ServerOption{grpc.Creds(source.Server(s.optional))},
 		intercept: []grpc.UnaryServerInterceptor{s.guard.Interceptor()},
 		http:      source.ServerConfig(s.optional),
-		dial:      []grpc.DialOption{grpc.WithTransportCredentials(machine.Dialed(source.Client()))},
+		dial:      []grpc.DialOption{grpc.WithTransportCredentials(machine.WithSocketDial(source.Client()))},
 	}, nil
 }

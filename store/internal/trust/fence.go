@@ -20,12 +20,13 @@ const (
 	Discard                // it may have deleted values, and other members have all else
 )
 
-// Judge decides whether data is fenced, and whether the node may discard it without an operator.
+// DecideFencing decides whether data is fenced, and whether the node may discard it without an
+// operator.
 //
 // A write that was acknowledged with this disk is on another member too, unless it is a sole copy.
 // That member still has the write if it is intact. Otherwise nobody can tell the only copy of a
 // write from a value that was deleted.
-func Judge(d Data) Verdict {
+func DecideFencing(d Data) Verdict {
 	switch {
 	case !d.MissedSweep || !d.EarlierWrites || d.Removed:
 		return Use

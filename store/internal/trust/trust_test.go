@@ -48,7 +48,7 @@ func TestJudge(t *testing.T) {
 		{"the only old disk", Data{MissedSweep: true, EarlierWrites: true, OthersIntact: true}, Discard},
 		{"with W=1", Data{MissedSweep: true, EarlierWrites: true, OthersIntact: true, SoleCopies: true}, Fence},
 	} {
-		if got := Judge(c.data); got != c.want {
+		if got := DecideFencing(c.data); got != c.want {
 			t.Errorf("%s: got verdict %d, want %d", c.name, got, c.want)
 		}
 	}

@@ -100,7 +100,7 @@ func FuzzDecode(f *testing.F) {
 		f.Fatal(err)
 	}
 
-	h, err := New(l).Commit("n1", 2, ring.Plain(members("n1", "n2", "n4")))
+	h, err := New(l).Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n4")))
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -86,9 +86,9 @@ func (h History) Removed() []store.NodeID { return slices.Sorted(maps.Keys(h.rem
 // Swept returns the number of the newest [Sweep] that has settled, 0 if there was none.
 func (h History) Swept() uint64 { return h.swept }
 
-// TookPart reports whether a node was a member in the newest sweep. If it was not, do not accept
-// its data: it may still hold values that were deleted and whose tombstones are gone.
-func (h History) TookPart(n store.NodeID) bool { return h.ack[n] >= h.swept }
+// WasInLastSweep reports whether a node was a member in the newest sweep. If it was not, do not
+// accept its data: it may still hold values that were deleted and whose tombstones are gone.
+func (h History) WasInLastSweep(n store.NodeID) bool { return h.ack[n] >= h.swept }
 
 // Outdated reports whether this node's disk has missed a sweep. h must be the history on that disk,
 // and swept the newest sweep that has settled as far as other nodes know.

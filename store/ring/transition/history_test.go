@@ -54,7 +54,7 @@ func describe(h History) string {
 // The test follows a change in which one node joins and another leaves, step by step.
 func TestLifeOfAChange(t *testing.T) {
 	h := initialHistory(t, "n1", "n2", "n3")
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n4"))))
 	two := h.Newest()
 	all := []store.NodeID{"n1", "n2", "n3", "n4"}
 	expect := func(want string) {
@@ -90,14 +90,14 @@ func TestLifeOfAChange(t *testing.T) {
 		t.Errorf("n3 has left: settled %v, removed %v; want it settled, n3 fenced, and version 1 no longer served",
 			h.Settled(), h.Removed())
 	}
-	if _, err := h.Commit("n1", 3, ring.Plain(members("n1", "n2", "n3", "n4"))); !errors.Is(err, ErrRemoved) {
+	if _, err := h.Commit("n1", 3, ring.DefaultRoles(members("n1", "n2", "n3", "n4"))); !errors.Is(err, ErrRemoved) {
 		t.Errorf("n3 came back under its old id: %v; want ErrRemoved", err)
 	}
 }
 
 func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
 	h := initialHistory(t, "n1", "n2", "n3")
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n4"))))
 	h = must(t)(h.Abort("n2", 3))
 	if got, want := describe(h), "write 1 2 3, read 1, n1 ack 3, n2 ack 3, n3 ack 3, n4 ack 3"; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -118,14 +118,14 @@ func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
 		t.Errorf("after the abort: live %v, removed %v; want it settled at version 3, with n3 and n4 not fenced",
 			h.Live(), h.Removed())
 	}
-	if _, err := h.Commit("n1", 4, ring.Plain(members("n1", "n2", "n3", "n4"))); err != nil {
+	if _, err := h.Commit("n1", 4, ring.DefaultRoles(members("n1", "n2", "n3", "n4"))); err != nil {
 		t.Errorf("the node that was to join may not try again: %v", err)
 	}
 }
 
 func TestDeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 	h := initialHistory(t, "n1", "n2", "n3", "n4")
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3", "n4", "n5"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n3", "n4", "n5"))))
 	alive := []store.NodeID{"n1", "n2", "n3", "n5"}
 	for _, n := range alive {
 		h = h.Acked(n, h.Newest())
@@ -149,7 +149,7 @@ func TestDeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 // A node that dies while it is leaving blocks the change until it is removed by force.
 func TestNodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 	h := initialHistory(t, "n1", "n2", "n3")
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n4"))))
 	h = must(t)(h.ForceRemove("n2", 3, "n3"))
 	for step, want := range []string{"ack", "sync", "sync-ack"} {
 		if got, nodes := h.Pending(); got != want || !slices.Equal(nodes, []store.NodeID{"n1", "n2", "n4"}) {
@@ -190,11 +190,11 @@ func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 		}
 	}
 
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n3"))))
 	through()
 	before := h
-	if !h.TookPart("n4") || h.Swept() != 0 {
-		t.Errorf("no sweep was made: n4 %t, swept %d", h.TookPart("n4"), h.Swept())
+	if !h.WasInLastSweep("n4") || h.Swept() != 0 {
+		t.Errorf("no sweep was made: n4 %t, swept %d", h.WasInLastSweep("n4"), h.Swept())
 	}
 
 	h = must(t)(h.Sweep("n2", 3))
@@ -204,9 +204,9 @@ func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 
 	pending := h
 	through()
-	if h.Swept() != 3 || h.TookPart("n4") || !h.TookPart("n1") || h.Serves(2, before.Oldest().ID) {
+	if h.Swept() != 3 || h.WasInLastSweep("n4") || !h.WasInLastSweep("n1") || h.Serves(2, before.Oldest().ID) {
 		t.Errorf("swept %d; n4 took part %t, n1 %t; the version before is served %t",
-			h.Swept(), h.TookPart("n4"), h.TookPart("n1"), h.Serves(2, before.Oldest().ID))
+			h.Swept(), h.WasInLastSweep("n4"), h.WasInLastSweep("n1"), h.Serves(2, before.Oldest().ID))
 	}
 
 	for _, other := range []History{before, pending} {
@@ -229,7 +229,7 @@ func TestPlanWinsOverConcurrentSweep(t *testing.T) {
 	for _, leaver := range []store.NodeID{"n1", "n2", "n3", "n4"} {
 		stay := slices.DeleteFunc([]store.NodeID{"n1", "n2", "n3", "n4"},
 			func(n store.NodeID) bool { return n == leaver })
-		plan := must(t)(h.Commit(stay[0], 2, ring.Plain(members(stay...))))
+		plan := must(t)(h.Commit(stay[0], 2, ring.DefaultRoles(members(stay...))))
 		for _, both := range [][2]History{{sweep, plan}, {plan, sweep}} {
 			if got := must(t)(Merge(both[0], both[1])); got.Newest().ID != plan.Newest().ID {
 				t.Errorf("%s stands, want %s", got.Newest(), plan.Newest())
@@ -244,8 +244,8 @@ func TestPlanWinsOverConcurrentSweep(t *testing.T) {
 
 func TestProposalsAreRefused(t *testing.T) {
 	settled := initialHistory(t, "n1", "n2", "n3", "n4")
-	pending := must(t)(settled.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
-	three := ring.Plain(members("n1", "n2", "n3"))
+	pending := must(t)(settled.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n3"))))
+	three := ring.DefaultRoles(members("n1", "n2", "n3"))
 	refusal := func(_ History, err error) error { return err }
 	for _, c := range []struct {
 		name      string
@@ -259,8 +259,8 @@ func TestProposalsAreRefused(t *testing.T) {
 		{"on a node without a cluster", refusal(History{}.Commit("n1", 1, three)), store.ErrInvalid},
 		{"a sweep beside a plan", refusal(pending.Sweep("n1", 3)), ErrPending},
 		{"a sweep of another version", refusal(settled.Sweep("n1", 3)), ErrVersion},
-		{"an abort of nothing", refusal(settled.Abort("n1", 2)), ErrNothing},
-		{"an abort of an abort", refusal(must(t)(pending.Abort("n1", 3)).Abort("n1", 4)), ErrNothing},
+		{"an abort of nothing", refusal(settled.Abort("n1", 2)), ErrNothingPending},
+		{"an abort of an abort", refusal(must(t)(pending.Abort("n1", 3)).Abort("n1", 4)), ErrNothingPending},
 		{"by force, itself", refusal(settled.ForceRemove("n1", 2, "n1")), store.ErrInvalid},
 		{"by force, a stranger", refusal(settled.ForceRemove("n1", 2, "n9")), store.ErrInvalid},
 	} {
@@ -277,8 +277,8 @@ func TestProposalsAreRefused(t *testing.T) {
 // If two members propose concurrently, one version wins and the acks of the other are discarded.
 func TestCompetingVersions(t *testing.T) {
 	h := initialHistory(t, "n1", "n2", "n3", "n4")
-	a := must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
-	b := must(t)(h.Commit("n2", 2, ring.Plain(members("n2", "n3", "n4"))))
+	a := must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n3"))))
+	b := must(t)(h.Commit("n2", 2, ring.DefaultRoles(members("n2", "n3", "n4"))))
 	if a.Newest().ID < b.Newest().ID {
 		a, b = b, a // a is the winner
 	}
@@ -305,7 +305,7 @@ func TestCompetingVersions(t *testing.T) {
 
 func TestTwoClustersAreNotMerged(t *testing.T) {
 	ours, theirs := initialHistory(t, "n1", "n2", "n3"), initialHistory(t, "m1", "m2", "m3")
-	further := must(t)(ours.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3", "n4"))))
+	further := must(t)(ours.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n3", "n4"))))
 	for range 3 {
 		for _, n := range further.Waits() {
 			next := further.Next(n)
@@ -372,7 +372,7 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 // have joined since must not take its history for a later one.
 func TestHistoryWithoutSettledMembersIsForked(t *testing.T) {
 	alone := settledOn(t, "n1")
-	grown := settleAll(must(t)(alone.Commit("n1", 2, ring.Plain(members("n1", "n2")))))
+	grown := settleAll(must(t)(alone.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2")))))
 	for range 3 {
 		alone = settleAll(must(t)(alone.Sweep("n1", alone.Newest().Number+1)))
 	}
@@ -393,7 +393,7 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 			swept.Outdated("n2", swept.Swept()), before.Outdated("n2", before.Swept()))
 	}
 
-	joining := must(t)(swept.Commit("n1", swept.Newest().Number+1, ring.Plain(members("n1", "n2", "n3", "n4"))))
+	joining := must(t)(swept.Commit("n1", swept.Newest().Number+1, ring.DefaultRoles(members("n1", "n2", "n3", "n4"))))
 	if joining.Outdated("n4", swept.Swept()) {
 		t.Error("a node that joins after a sweep is taken for one of the past")
 	}
@@ -411,15 +411,16 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 func TestChangeMayOvertakeASweep(t *testing.T) {
 	h := settledOn(t, "n1", "n2", "n3")
 	h = must(t)(h.Sweep("n1", h.Newest().Number+1))
-	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2", "n4"))))
-	if _, err := h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2"))); !errors.Is(err, ErrPending) {
+	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.DefaultRoles(members("n1", "n2", "n4"))))
+	_, err := h.Commit("n1", h.Newest().Number+1, ring.DefaultRoles(members("n1", "n2")))
+	if !errors.Is(err, ErrPending) {
 		t.Errorf("a second change: got %v, want ErrPending", err)
 	}
 	h = must(t)(h.ForceRemove("n1", h.Newest().Number+1, "n3"))
 	h = settleAll(h)
-	if !h.Settled() || h.Swept() == 0 || !h.Fenced("n3") || h.TookPart("n3") {
+	if !h.Settled() || h.Swept() == 0 || !h.Fenced("n3") || h.WasInLastSweep("n3") {
 		t.Errorf("settled %t, swept %d, n3 fenced %t, took part %t",
-			h.Settled(), h.Swept(), h.Fenced("n3"), h.TookPart("n3"))
+			h.Settled(), h.Swept(), h.Fenced("n3"), h.WasInLastSweep("n3"))
 	}
 }
 
@@ -448,7 +449,7 @@ func settleAll(h History) History {
 func TestDecodeNearRoundTrips(t *testing.T) {
 	h := settledOn(t, "n1", "n2", "n3")
 	all := []History{{}, h}
-	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
+	h = must(t)(h.Commit("n1", 2, ring.DefaultRoles(members("n1", "n2", "n4"))))
 	all = append(all, h, h.Acked("n1", h.Newest()), settleAll(h))
 	for i, near := range all {
 		for j, other := range all {
@@ -486,7 +487,7 @@ func TestStaysFollowsTheNewestVersion(t *testing.T) {
 	}
 
 	check("at rest", "n1n2n3n4")
-	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2", "n4", "n5"))))
+	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.DefaultRoles(members("n1", "n2", "n4", "n5"))))
 	check("n5 is to take the place of n3", "n1n2n4n5")
 	h = must(t)(h.ForceRemove("n1", h.Newest().Number+1, "n2"))
 	check("n2 is removed by force", "n1n4n5")

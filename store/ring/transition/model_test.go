@@ -345,7 +345,7 @@ func (m *model) propose(n *modelNode, mayKill bool) {
 		var roles []ring.Role
 		for _, id := range modelIDs {
 			if m.r.IntN(4) > 0 && !m.nodes[id].dead {
-				roles = append(roles, ring.Plain(members(id))...)
+				roles = append(roles, ring.DefaultRoles(members(id))...)
 			}
 		}
 		if h, err := n.known.Commit(n.id, number, roles); err == nil {

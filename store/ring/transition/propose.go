@@ -22,8 +22,8 @@ var (
 	// a removed id cannot be used again: join under a new one
 	ErrRemoved = errors.New("node was removed")
 	// the histories are of different clusters, or diverged after a forced removal
-	ErrForked  = errors.New("histories of two clusters")
-	ErrNothing = errors.New("nothing pending to be undone") // the change has settled
+	ErrForked         = errors.New("histories of two clusters")
+	ErrNothingPending = errors.New("nothing pending to be undone") // the change has settled
 
 	// ErrOutdated means that the disk of this node has missed a sweep (see [History.Outdated]).
 	ErrOutdated = errors.New("the disk is older than a collection of tombstones")
@@ -84,7 +84,7 @@ func (h History) Abort(self store.NodeID, number uint64) (History, error) {
 	}
 	// Once this node has sync-acked, others may already have settled the change.
 	if h.Settled() || h.Newest().Kind != Planned && h.Newest().Kind != Sweep || h.syncAck[self] >= h.Newest().Number {
-		return h, fmt.Errorf("abort as version %d: %w", number, ErrNothing)
+		return h, fmt.Errorf("abort as version %d: %w", number, ErrNothingPending)
 	}
 	return h.withNewVersion(number, Abort, h.Oldest().Layout, nil), nil
 }

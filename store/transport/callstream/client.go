@@ -92,8 +92,8 @@ func (c *Client) Invoke(ctx context.Context, method string, args, reply any, opt
 	return c.Connection.Invoke(ctx, method, args, reply, opts...)
 }
 
-// Beneath returns the connection for ordinary calls.
-func (c *Client) Beneath() grpc.ClientConnInterface { return c.Connection }
+// UnaryConn returns the connection for ordinary calls.
+func (c *Client) UnaryConn() grpc.ClientConnInterface { return c.Connection }
 
 // Try makes a call over the stream. If handled is false, the call was not sent, and the caller
 // should send it as an ordinary one. headers (name, value, name, value) are added to those of the

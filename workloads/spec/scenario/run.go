@@ -141,15 +141,16 @@ func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	defer restore()
 
 	j.Hooks = launch.Hooks{
-		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, plaintext.ShellWord("^"+regexp.QuoteMeta(t.Name())+"$")),
+		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables,
+			plaintext.ShellWord("^"+regexp.QuoteMeta(t.Name())+"$")),
 		Script: func(d *runner.Driver) ([]string, error) { return nil, s.Run(d, script) },
 	}
 	res, err := scenario.Run(running, j)
 	switch {
 	case res.Verdict != harness.Valid:
-		t.Fatal(spec.Where(res))
+		t.Fatal(spec.Describe(res))
 	case err != nil:
 		t.Fatalf("%v\nrepeat: %s", err, res.Plan.Repeat)
 	}
-	t.Log(spec.Where(res))
+	t.Log(spec.Describe(res))
 }

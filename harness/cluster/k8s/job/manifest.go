@@ -34,7 +34,7 @@ func (o Options) manifest(run kube.Run) object {
 		"spec": object{
 			"completionMode":       "Indexed",
 			"completions":          o.Count,
-			"parallelism":          min(o.AtOnce, o.Count),
+			"parallelism":          min(o.Parallelism, o.Count),
 			"backoffLimitPerIndex": retriesPerIndex,
 			"maxFailedIndexes":     min(failedIndexesMax, o.Count),
 			"podFailurePolicy": object{"rules": []object{{

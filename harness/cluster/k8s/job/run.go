@@ -17,16 +17,16 @@ import (
 
 // Options describe a Job. All are required.
 type Options struct {
-	Name   string
-	Image  kube.Image // from [kube.Client.ProgramImage]
-	Args   []string   // cartwheel's arguments, the same for all pods
-	Count  int        // indexes
-	AtOnce int        // maximum number of concurrent pods
-	Cores  int        // CPU request of each pod
+	Name        string
+	Image       kube.Image // from [kube.Client.ProgramImage]
+	Args        []string   // cartwheel's arguments, the same for all pods
+	Count       int        // indexes
+	Parallelism int        // maximum number of concurrent pods
+	Cores       int        // CPU request of each pod
 	// Keep receives the last line of each pod that has succeeded; the pod is then deleted. An
 	// index may be delivered twice, or never. An error ends the Job.
-	Keep func(line []byte) error
-	Say  func(format string, args ...any) // prints a line of progress
+	Keep   func(line []byte) error
+	Printf func(format string, args ...any) // prints a line of progress
 }
 
 const (
@@ -50,11 +50,11 @@ func Run(ctx context.Context, c *kube.Client, o Options) error {
 	// Ignore cancellation here, so that we always know whether the Job was created.
 	switch err := c.Create(context.WithoutCancel(ctx), kube.Jobs, o.manifest(run), nil); {
 	case apierrors.IsAlreadyExists(err):
-		o.Say("  taking over job/%s in the namespace %s", o.Name, c.Namespace)
+		o.Printf("  taking over job/%s in the namespace %s", o.Name, c.Namespace)
 	case err != nil:
 		return err
 	default:
-		o.Say("  created job/%s in the namespace %s", o.Name, c.Namespace)
+		o.Printf("  created job/%s in the namespace %s", o.Name, c.Namespace)
 	}
 
 	w := jobWatcher{Options: o, client: c, selector: run.Selector(), reported: map[string]bool{}}
@@ -132,6 +132,6 @@ func asOutage(err error) error {
 func (w *jobWatcher) reportOnce(reason, text string) {
 	if !w.reported[reason] {
 		w.reported[reason] = true
-		w.Say("  %s", text)
+		w.Printf("  %s", text)
 	}
 }

@@ -92,8 +92,8 @@ func TestJobIsCollectedAndRemoved(t *testing.T) {
 		t.Run(c.says, func(t *testing.T) {
 			a, said := &fakeAPIServer{refuse: c.refuse}, ""
 			err := Run(t.Context(), a.client(t), Options{
-				Name: "hunt",
-				Say:  func(format string, args ...any) { said += fmt.Sprintf(format, args...) },
+				Name:   "hunt",
+				Printf: func(format string, args ...any) { said += fmt.Sprintf(format, args...) },
 				Keep: func(line []byte) error {
 					if string(line) != "result" {
 						t.Errorf("got the line %q, want the line result", line)
@@ -115,7 +115,7 @@ func TestInterruptRemovesTheJob(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	a := &fakeAPIServer{}
-	err := Run(ctx, a.client(t), Options{Name: "hunt", Say: func(string, ...any) { cancel() }})
+	err := Run(ctx, a.client(t), Options{Name: "hunt", Printf: func(string, ...any) { cancel() }})
 	if !errors.Is(err, context.Canceled) || !slices.Equal(a.deleted, []string{"hunt"}) {
 		t.Errorf("got %v, and deleted %q; want context.Canceled, and the hunt deleted", err, a.deleted)
 	}

@@ -31,9 +31,9 @@ func Begin(ctx context.Context, name string) (r Run, end func(), err error) {
 // leasePrefix distinguishes the leases of Kubernetes runs from those of Docker runs.
 const leasePrefix = "k8s-"
 
-// Killed reports whether a run that started on this machine died before it cleaned up. It does not
-// contact a cluster. After a call of forget, those runs are no longer reported.
-func Killed() (some bool, forget func()) { return docker.Unreleased(leasePrefix) }
+// HasAbandonedRuns reports whether a run that started on this machine died before it cleaned up. It
+// does not contact a cluster. After a call of forget, those runs are no longer reported.
+func HasAbandonedRuns() (some bool, forget func()) { return docker.HasAbandonedClaims(leasePrefix) }
 
 // Meta returns the metadata for an object of the run. Pod templates also need it, with an empty
 // name.
@@ -63,7 +63,7 @@ func (c *Client) Remove(ctx context.Context, r Run) error {
 // namespaces if permitted, and otherwise the client's. It waits until the objects are gone, and
 // returns their number.
 func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
-	everywhere := c.In("")
+	everywhere := c.InNamespace("")
 	if c.opts.Namespace != "" || apierrors.IsForbidden(everywhere.List(ctx, Pods, LabelRun, nil)) {
 		everywhere = c
 	}
@@ -90,12 +90,12 @@ func (c *Client) deleteUntilGone(ctx context.Context, selector string, live bool
 			}
 			gone := true
 			for _, o := range found {
-				if !live && !docker.Ownerless(o.Annotations) {
+				if !live && !docker.IsOrphaned(o.Annotations) {
 					continue
 				}
 				gone, seen[string(o.UID)] = false, true
 				if o.DeletionTimestamp == nil {
-					err = errors.Join(err, c.In(o.Namespace).Delete(ctx, r, o.Name))
+					err = errors.Join(err, c.InNamespace(o.Namespace).Delete(ctx, r, o.Name))
 				}
 			}
 			return gone, err

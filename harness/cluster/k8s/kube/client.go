@@ -90,8 +90,8 @@ func Connect(o Options) (*Client, error) {
 // productionNamePattern matches whole words only, so "product" and "delivery" pass.
 var productionNamePattern = regexp.MustCompile(`(?i)(^|[^a-z])(production|prod|prd|live)([^a-z]|$)`)
 
-// In returns a client for another namespace. With an empty one it lists all namespaces.
-func (c *Client) In(namespace string) *Client {
+// InNamespace returns a client for another namespace. With an empty one it lists all namespaces.
+func (c *Client) InNamespace(namespace string) *Client {
 	other := *c
 	other.Namespace = namespace
 	return &other

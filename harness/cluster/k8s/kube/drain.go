@@ -56,7 +56,7 @@ func (c *Client) uncordonAll(ctx context.Context, selector string, live bool) (n
 		return 0, nil // this role cannot have cordoned a machine
 	}
 	for _, machine := range closed {
-		if live || docker.Ownerless(machine.Annotations) {
+		if live || docker.IsOrphaned(machine.Annotations) {
 			n, err = n+1, errors.Join(err, c.uncordon(ctx, machine))
 		}
 	}

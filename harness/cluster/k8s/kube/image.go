@@ -17,8 +17,8 @@ import (
 // Program is the path of the cartwheel binary in an image of [Client.ProgramImage].
 const Program = "/cartwheel"
 
-// ErrNoWay means that no method of loading images into the cluster is configured.
-var ErrNoWay = errors.New(
+// ErrNoImageLoader means that no method of loading images into the cluster is configured.
+var ErrNoImageLoader = errors.New(
 	"how do images get to this cluster? Name a registry (--k8s-registry) or a command (--k8s-load)")
 
 // An Image is a container image that is available to the cluster's pods.
@@ -31,7 +31,7 @@ type Image struct {
 // ProgramImage adds the cartwheel binary to the image base, or to an empty image, and loads the
 // result into the cluster. It needs a Docker Engine. An empty image has no /tmp, so mount one.
 func (c *Client) ProgramImage(ctx context.Context, base string) (Image, error) {
-	if _, err := c.Way(); err != nil {
+	if _, err := c.ImageLoadCommand(); err != nil {
 		return Image{}, err
 	}
 	ref, err := docker.ProgramImage(ctx, base, docker.Build{Package: "./harness/cmd/cartwheel"})
@@ -41,8 +41,9 @@ func (c *Client) ProgramImage(ctx context.Context, base string) (Image, error) {
 	return c.Deliver(ctx, ref)
 }
 
-// Way returns the shell command that loads the local image $1 into the cluster under the name $2.
-func (c *Client) Way() (string, error) {
+// ImageLoadCommand returns the shell command that loads the local image $1 into the cluster under
+// the name $2.
+func (c *Client) ImageLoadCommand() (string, error) {
 	switch {
 	case c.opts.Registry != "":
 		// The docker command knows the user's credentials; the engine does not.
@@ -53,13 +54,13 @@ func (c *Client) Way() (string, error) {
 		// https://kind.sigs.k8s.io/docs/user/quick-start/#loading-an-image-into-your-cluster
 		return `kind load docker-image "$1" --name "${3#kind-}"`, nil
 	}
-	return "", ErrNoWay
+	return "", ErrNoImageLoader
 }
 
 // Deliver loads an image from the Docker Engine into the cluster. The tag must depend on the
 // image's content, because machines cache images by name.
 func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
-	way, err := c.Way()
+	way, err := c.ImageLoadCommand()
 	if err != nil {
 		return Image{}, err
 	}

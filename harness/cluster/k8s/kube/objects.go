@@ -71,8 +71,8 @@ func (c *Client) Create(ctx context.Context, r Resource, object, into any) error
 	return sendJSON(ctx, c.newRequest(http.MethodPost, r), "create "+r.Name, object, into)
 }
 
-// Try returns the error that Create would return, and creates nothing.
-func (c *Client) Try(ctx context.Context, r Resource, object any) error {
+// DryRunCreate returns the error that Create would return, and creates nothing.
+func (c *Client) DryRunCreate(ctx context.Context, r Resource, object any) error {
 	q := c.newRequest(http.MethodPost, r).Param("dryRun", metav1.DryRunAll)
 	return sendJSON(ctx, q, "create "+r.Name, object, nil)
 }

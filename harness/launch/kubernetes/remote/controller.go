@@ -20,7 +20,7 @@ import (
 	"cartwheel/harness/runner"
 )
 
-// Serve drives a run on a started cluster; [Play] executes it at the other end of pod. Serve
+// Serve drives a run on a started cluster; [RunInPod] executes it at the other end of pod. Serve
 // returns the result of [launch.Run] in the pod, and closes pod. When ctx ends, the run is
 // interrupted, but still heals its faults and sends its results.
 func Serve(

@@ -10,8 +10,8 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A Cluster supports the faults that every run in a pod can use. It also implements either [Own]
-// or [nemesis.Evictor].
+// A Cluster supports the faults that every run in a pod can use. It also implements either
+// [ReferenceCluster] or [nemesis.Evictor].
 type Cluster interface {
 	harness.Cluster
 	harness.Partitioner
@@ -21,9 +21,9 @@ type Cluster interface {
 	harness.LogFetcher
 }
 
-// Own is the additional interface of a cluster that runs the reference store.
-type Own interface {
-	reference.Attended
+// ReferenceCluster is the additional interface of a cluster that runs the reference store.
+type ReferenceCluster interface {
+	reference.AdminAddresser
 	harness.DiskFaulter
 	harness.Resizer
 	Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error
@@ -33,11 +33,11 @@ type Own interface {
 // pod needs no call for them.
 func jobWithClusterInfo(c Cluster) Job {
 	j := Job{
-		World: c.World(), Nodes: c.Nodes(), Layout: clusterLayout(c), Shapes: c.Shapes(),
+		Backend: c.World(), Nodes: c.Nodes(), Layout: clusterLayout(c), Shapes: c.Shapes(),
 		Refused: map[string]string{},
 	}
-	if own, ok := c.(Own); ok {
-		j.Own, j.DiskFaults = true, own.DiskFaults()
+	if own, ok := c.(ReferenceCluster); ok {
+		j.RunsReferenceStore, j.DiskFaults = true, own.DiskFaults()
 	}
 
 	if r, ok := c.(harness.Refuser); ok {
@@ -52,7 +52,7 @@ func jobWithClusterInfo(c Cluster) Job {
 
 func clusterLayout(c Cluster) Layout {
 	l := Layout{Address: map[harness.NodeID]string{}, Admin: map[harness.NodeID]string{}}
-	own, ok := c.(Own)
+	own, ok := c.(ReferenceCluster)
 	if ok {
 		l.Spares = own.Spares()
 	}
@@ -101,11 +101,11 @@ func dispatchCall(ctx context.Context, c Cluster, q Call) (a Answer, err error) 
 		methods["Drain"] = func() { a.Yes, err = c.Drain(ctx, q.Node) }
 	}
 
-	if c, ok := c.(Own); ok {
+	if c, ok := c.(ReferenceCluster); ok {
 		methods["Skew"] = func() { err = c.Skew(ctx, q.Node, q.Skew) }
-		methods["Disturb"] = func() { err = c.Disturb(ctx, q.Node, q.Disk) }
-		methods["Undisturb"] = func() { err = c.Undisturb(ctx, q.Node) }
-		methods["Disturbed"] = func() { a.Count, err = c.Disturbed(ctx, q.Node) }
+		methods["InjectDiskFault"] = func() { err = c.InjectDiskFault(ctx, q.Node, q.Disk) }
+		methods["HealDiskFault"] = func() { err = c.HealDiskFault(ctx, q.Node) }
+		methods["DiskFaultHits"] = func() { a.Count, err = c.DiskFaultHits(ctx, q.Node) }
 		methods["Add"] = func() { err = c.Add(ctx, q.Node) }
 		methods["Remove"] = func() { err = c.Remove(ctx, q.Node) }
 		methods["Wipe"] = func() { err = c.Wipe(ctx, q.Node) }

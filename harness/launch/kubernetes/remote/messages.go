@@ -21,13 +21,13 @@ type Job struct {
 	Files   []File // by their absolute paths
 	Journal bool   // send the lines of the history back
 
-	World      string
-	Nodes      []harness.NodeID
-	Layout     Layout
-	Own        bool // the cluster implements [Own]
-	Shapes     []string
-	DiskFaults []string
-	Refused    map[string]string // why a kind of fault is unsupported
+	Backend            string
+	Nodes              []harness.NodeID
+	Layout             Layout
+	RunsReferenceStore bool // the cluster implements [ReferenceCluster]
+	Shapes             []string
+	DiskFaults         []string
+	Refused            map[string]string // why a kind of fault is unsupported
 }
 
 // A Layout says where the nodes are.

@@ -34,7 +34,7 @@ func (p *clusterProxy) Monitor() monitor.Sources {
 
 	s := monitor.Sources{
 		Stamped:      method("Stamped"),
-		SeesRestarts: p.job.Own,
+		SeesRestarts: p.job.RunsReferenceStore,
 		File: func(ctx context.Context, n harness.NodeID, path string, w io.Writer) error {
 			return fetch(ctx, Call{Method: "File", Node: n, Path: path}, w)
 		},
@@ -43,7 +43,7 @@ func (p *clusterProxy) Monitor() monitor.Sources {
 			return a.Process, err
 		},
 	}
-	if p.job.Own {
+	if p.job.RunsReferenceStore {
 		s.Data = method("Data")
 	}
 	return s

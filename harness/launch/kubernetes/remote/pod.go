@@ -18,10 +18,10 @@ import (
 	"cartwheel/harness/runner"
 )
 
-// Play executes the run that [Serve] describes over conn, and closes conn. It writes the input
+// RunInPod executes the run that [Serve] describes over conn, and closes conn. It writes the input
 // files at the same paths as on the user's machine, and changes the working directory, so it needs
 // its own container.
-func Play(ctx context.Context, conn io.ReadWriteCloser) error {
+func RunInPod(ctx context.Context, conn io.ReadWriteCloser) error {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
 
@@ -51,7 +51,10 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, err
 	}
 
-	run := launch.Job{Env: launch.Env{Results: job.Results, Program: job.Program, Pods: newClusterProxy(controller, job)}}
+	run := launch.Job{Env: launch.Env{
+		Results: job.Results, Program: job.Program,
+		Pods: newClusterProxy(controller, job),
+	}}
 	err = errors.Join(json.Unmarshal(job.Test, &run.Test), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
 	for _, f := range job.Files {
 		err = errors.Join(err, f.write())

@@ -32,14 +32,14 @@ type (
 
 var (
 	_ nemesis.Evictor     = attachedClusterProxy{}
-	_ Own                 = ownClusterProxy{}
+	_ ReferenceCluster    = ownClusterProxy{}
 	_ harness.ClockSkewer = ownClusterProxy{}
 )
 
 func newClusterProxy(controller controllerClient, job Job) Cluster {
 	p := &clusterProxy{controller: controller, job: job, resizing: make(chan struct{}, 1)}
 	p.layout.Store(&job.Layout)
-	if job.Own {
+	if job.RunsReferenceStore {
 		return ownClusterProxy{p}
 	}
 	return attachedClusterProxy{p}
@@ -67,7 +67,7 @@ func (p *clusterProxy) callWithoutResult(ctx context.Context, q Call) error {
 	return err
 }
 
-func (p *clusterProxy) World() string                   { return p.job.World }
+func (p *clusterProxy) World() string                   { return p.job.Backend }
 func (p *clusterProxy) Nodes() []harness.NodeID         { return slices.Clone(p.job.Nodes) }
 func (p *clusterProxy) Address(n harness.NodeID) string { return p.layout.Load().Address[n] }
 func (p *clusterProxy) Shapes() []string                { return slices.Clone(p.job.Shapes) }
@@ -178,16 +178,16 @@ func (p ownClusterProxy) Skew(ctx context.Context, n harness.NodeID, s harness.S
 	return p.callWithoutResult(ctx, Call{Method: "Skew", Node: n, Skew: s})
 }
 
-func (p ownClusterProxy) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	return p.callWithoutResult(ctx, Call{Method: "Disturb", Node: n, Disk: f})
+func (p ownClusterProxy) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+	return p.callWithoutResult(ctx, Call{Method: "InjectDiskFault", Node: n, Disk: f})
 }
 
-func (p ownClusterProxy) Undisturb(ctx context.Context, n harness.NodeID) error {
-	return p.callWithoutResult(ctx, Call{Method: "Undisturb", Node: n})
+func (p ownClusterProxy) HealDiskFault(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "HealDiskFault", Node: n})
 }
 
-func (p ownClusterProxy) Disturbed(ctx context.Context, n harness.NodeID) (uint64, error) {
-	a, err := p.call(ctx, Call{Method: "Disturbed", Node: n})
+func (p ownClusterProxy) DiskFaultHits(ctx context.Context, n harness.NodeID) (uint64, error) {
+	a, err := p.call(ctx, Call{Method: "DiskFaultHits", Node: n})
 	return a.Count, err
 }
 

@@ -76,7 +76,7 @@ func TestStopReportsAFailedRestore(t *testing.T) {
 func TestSentinelErrorsSurviveRPC(t *testing.T) {
 	for nemesis, want := range map[string]error{"typo": engine.ErrInvalid, "disk": runner.ErrRefused} {
 		_, err := serve(t.Context(), fake.New(5), engine.Test{Nemesis: nemesis},
-			func(conn net.Conn) { _ = Play(t.Context(), conn) }) // the other end gets the error
+			func(conn net.Conn) { _ = RunInPod(t.Context(), conn) }) // the other end gets the error
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", nemesis, err, want)
 		}

@@ -46,6 +46,6 @@ func blockedStacks() string {
 	return out.String()
 }
 
-// Settle waits until all other goroutines in the caller's bubble are blocked, so that everything
-// due at this instant has happened. Only one goroutine may call it at a time.
-func Settle() { synctest.Wait() }
+// WaitUntilIdle waits until all other goroutines in the caller's bubble are blocked, so that
+// everything due at this instant has happened. Only one goroutine may call it at a time.
+func WaitUntilIdle() { synctest.Wait() }

@@ -30,7 +30,7 @@ func TestSettleWaitsForOtherGoroutines(t *testing.T) {
 		time.AfterFunc(time.Second, func() { close(c) })
 		time.AfterFunc(time.Second, func() { <-c; done = true })
 		time.Sleep(time.Second)
-		Settle()
+		WaitUntilIdle()
 		if !done {
 			panic("others were still to run")
 		}

@@ -59,8 +59,8 @@ type Disk struct {
 	fault       harness.DiskFault
 	affectedOps uint64 // number of operations that the fault has affected
 	corruption  *fileCorruption
-	harm        Harm // the worst permanent harm so far
-	corrupted   bool // see Corrupted
+	harm        Condition // the worst permanent harm so far
+	corrupted   bool      // see Corrupted
 
 	copied          *vfs.MemFS // see Replace
 	writesSinceCopy int
@@ -71,11 +71,11 @@ type Disk struct {
 // New makes an empty disk.
 func New(o Options) *Disk { return &Disk{opts: o.withDefaults(), fs: vfs.NewCrashableMem()} }
 
-// Disturb activates a fault; the zero fault heals the disk. Half of the writes that fail still
-// take effect, except on a full or read-only disk. A fault that corrupts a file does so
-// immediately, and Disturb returns the file's name. The next call restores that file, unless it
-// has changed.
-func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
+// InjectDiskFault activates a fault; the zero fault heals the disk. Half of the writes that fail
+// still take effect, except on a full or read-only disk. A fault that corrupts a file does so
+// immediately, and InjectDiskFault returns the file's name. The next call restores that file,
+// unless it has changed.
+func (d *Disk) InjectDiskFault(f harness.DiskFault) (damaged string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
@@ -105,8 +105,8 @@ func (d *Disk) Damaged() bool {
 	return d.corruption != nil
 }
 
-// Disturbed counts the operations that the current fault has slowed down, failed or corrupted.
-func (d *Disk) Disturbed() uint64 {
+// DiskFaultHits counts the operations that the current fault has slowed down, failed or corrupted.
+func (d *Disk) DiskFaultHits() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.affectedOps
@@ -152,9 +152,9 @@ func (d *Disk) Crash() {
 		d.mu.Unlock()
 		return
 	}
-	d.mount, m.harm = nil, Off // the monitor must not take the torn write for a sync
+	d.mount, m.harm = nil, PoweredOff // the monitor must not take the torn write for a sync
 	d.crashes++
-	engine, tears := m.engine, d.crashes > 1 && d.harm == Well
+	engine, tears := m.engine, d.crashes > 1 && d.harm == Healthy
 	d.mu.Unlock() // the engine's monitor asks for the mount's harm
 
 	name := fate.Hash(d.opts.Seed, fate.String(d.opts.Name), uint64(time.Now().UnixNano()))
@@ -176,7 +176,7 @@ func (d *Disk) Image() *vfs.MemFS {
 func (d *Disk) Rewind(image *vfs.MemFS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.recordHarm(Rewound)
+	d.recordHarm(RolledBack)
 	d.fs = image.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 0}) // the image may be reused
 }
 
@@ -189,7 +189,7 @@ type Mount struct {
 	awaitResume *func() // see PauseWith; a pointer keeps the type comparable
 
 	// Guarded by the disk's mutex.
-	harm   Harm
+	harm   Condition
 	engine storage.KV // while it is open
 }
 

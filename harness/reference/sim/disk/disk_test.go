@@ -191,8 +191,8 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 		}
 
 		disturb(t, d, harness.DiskFault{BitFlips: 0.5})
-		if n := wrong(100); n < 30 || n > 70 || d.Disturbed() != uint64(n) {
-			t.Errorf("%d of 100 reads were wrong, %d counted, want about half", n, d.Disturbed())
+		if n := wrong(100); n < 30 || n > 70 || d.DiskFaultHits() != uint64(n) {
+			t.Errorf("%d of 100 reads were wrong, %d counted, want about half", n, d.DiskFaultHits())
 		}
 
 		scans := map[string]bool{}
@@ -228,7 +228,7 @@ func TestHintCorruptionPersists(t *testing.T) {
 			}
 		}
 
-		hit := d.Disturbed()
+		hit := d.DiskFaultHits()
 		disturb(t, d, harness.DiskFault{})
 		wrong := map[string]uint64{}
 		for _, at := range contents(t, kv) {
@@ -254,8 +254,8 @@ func TestOperationsAfterCrashAreNotCounted(t *testing.T) {
 			t.Fatal(err)
 		}
 		d.Crash()
-		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) || d.Disturbed() != 1 {
-			t.Errorf("a read gave %v and %d operations were hit, want only the write", err, d.Disturbed())
+		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) || d.DiskFaultHits() != 1 {
+			t.Errorf("a read gave %v and %d operations were hit, want only the write", err, d.DiskFaultHits())
 		}
 	})
 }
@@ -276,7 +276,7 @@ func TestFailedWritesMayTakeEffect(t *testing.T) {
 				t.Errorf("a write gave %v, want ErrIO", err)
 			}
 		}
-		if hit := d.Disturbed(); hit != 41 {
+		if hit := d.DiskFaultHits(); hit != 41 {
 			t.Errorf("%d operations were hit, want 41", hit)
 		}
 
@@ -307,8 +307,8 @@ func TestFullOrReadOnlyDiskKeepsData(t *testing.T) {
 					t.Errorf("%+v: a write gave %v; want %v", fault, err, want)
 				}
 			}
-			if got := contents(t, kv); !slices.Equal(got, []string{"a=1"}) || d.Disturbed() != 20 {
-				t.Errorf("%+v: %v, %d operations hit; want [a=1] and 20", fault, got, d.Disturbed())
+			if got := contents(t, kv); !slices.Equal(got, []string{"a=1"}) || d.DiskFaultHits() != 20 {
+				t.Errorf("%+v: %v, %d operations hit; want [a=1] and 20", fault, got, d.DiskFaultHits())
 			}
 
 			disturb(t, d, harness.DiskFault{})
@@ -356,7 +356,7 @@ func TestLatencyDoesNotDependOnScheduling(t *testing.T) {
 
 func disturb(t *testing.T, d *Disk, f harness.DiskFault) {
 	t.Helper()
-	if _, err := d.Disturb(f); err != nil {
+	if _, err := d.InjectDiskFault(f); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -378,7 +378,7 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 	}
 
 	d := New(Options{Name: "n1"})
-	if _, err := d.Disturb(harness.DiskFault{Rotten: 1}); err == nil || d.Disturbed() != 0 || d.Damaged() {
+	if _, err := d.InjectDiskFault(harness.DiskFault{Rotten: 1}); err == nil || d.DiskFaultHits() != 0 || d.Damaged() {
 		t.Errorf("an empty disk was damaged: %v; want an error and no damage", err)
 	}
 
@@ -394,11 +394,11 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 		{harness.DiskFault{Truncated: 1, File: 0.5}, "a/b/2.sst", ""},
 		{harness.DiskFault{Rotten: 1, File: 1}, "a/b/2.sst", "012345678;"},
 	} {
-		file, err := d.Disturb(tt.fault)
+		file, err := d.InjectDiskFault(tt.fault)
 		d.Crash()
 		got, cerr := readFile(d.fs, tt.file)
 		if file != tt.file || string(got) != tt.want || errors.Join(err, cerr) != nil ||
-			d.Disturbed() != 1 || !d.Damaged() {
+			d.DiskFaultHits() != 1 || !d.Damaged() {
 			t.Errorf("%+v: %q is %q, %v, %v; want %q to be %q", tt.fault, file, got, err, cerr, tt.file, tt.want)
 		}
 		disturb(t, d, harness.DiskFault{})

@@ -2,47 +2,47 @@ package disk
 
 import "cartwheel/harness"
 
-// Harm is the worst that faults have done to a disk. It determines which invariants its node must
-// still satisfy.
-type Harm int
+// Condition is the worst that faults have done to a disk. It determines which invariants its node
+// must still satisfy.
+type Condition int
 
 // Degrees of harm.
 const (
-	Well    Harm = iota
-	Ailing       // the current process has had slow or failed operations
-	Damaged      // bytes were corrupted, during any process
-	Rewound      // writes were lost in a way that checksums cannot detect
-	Off          // the process has lost power, and can no longer write
+	Healthy    Condition = iota
+	Degraded             // the current process has had slow or failed operations
+	Damaged              // bytes were corrupted, during any process
+	RolledBack           // writes were lost in a way that checksums cannot detect
+	PoweredOff           // the process has lost power, and can no longer write
 )
 
-func harmCausedBy(f harness.DiskFault) Harm {
+func harmCausedBy(f harness.DiskFault) Condition {
 	switch {
 	case f.RestoresCopy(): // until the copy is restored
-		return Well
+		return Healthy
 	case f.Truncated > 0:
-		return Rewound
+		return RolledBack
 	case f.Damages():
 		return Damaged
 	case f != harness.DiskFault{}:
-		return Ailing
+		return Degraded
 	}
-	return Well
+	return Healthy
 }
 
 // recordHarm records harm, permanently if it is worse than Ailing. The caller holds d.mu.
-func (d *Disk) recordHarm(h Harm) {
-	if h > Ailing {
+func (d *Disk) recordHarm(h Condition) {
+	if h > Degraded {
 		d.harm = max(d.harm, h)
 	} else if d.mount != nil {
 		d.mount.harm = max(d.mount.harm, h)
 	}
 }
 
-// Harm returns the worst harm so far, from the view of this mount's process.
-func (m *Mount) Harm() Harm {
+// Condition returns the worst harm so far, from the view of this mount's process.
+func (m *Mount) Condition() Condition {
 	select {
 	case <-m.dead:
-		return Off
+		return PoweredOff
 	default:
 	}
 	m.disk.mu.Lock()

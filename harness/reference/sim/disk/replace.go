@@ -30,7 +30,7 @@ func (d *Disk) Replace(f harness.DiskFault, dir string) error {
 		d.copied, d.writesSinceCopy = d.fs.CrashClone(vfs.CrashCloneCfg{}), 0
 		return nil
 	case f.Empty:
-		d.recordHarm(Rewound)
+		d.recordHarm(RolledBack)
 		return d.eraseAll(dir)
 	case f.NoDatabase:
 		d.recordHarm(Damaged)
@@ -57,7 +57,7 @@ func (d *Disk) RestoreCopy(dir string) error {
 		return fmt.Errorf("%w: nothing was written since it was copied", harness.ErrNothingToLose)
 	}
 
-	d.recordHarm(Rewound)
+	d.recordHarm(RolledBack)
 	if d.fault.Old {
 		d.fs = d.copied
 		return nil
@@ -72,7 +72,7 @@ func (d *Disk) RestoreBackup(image *vfs.MemFS, dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	d.recordHarm(Rewound)
+	d.recordHarm(RolledBack)
 	return d.restoreBackup(image, dir)
 }
 

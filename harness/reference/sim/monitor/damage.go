@@ -69,7 +69,7 @@ func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 func (m *Monitor) isMajorityRewound(h transition.History) bool {
 	rewound := 0
 	for _, member := range h.Members() {
-		if p := m.processes[member.ID]; p != nil && p.Harm() >= disk.Rewound {
+		if p := m.processes[member.ID]; p != nil && p.DiskCondition() >= disk.RolledBack {
 			rewound++
 		}
 	}
@@ -90,7 +90,7 @@ func (ps *processState) checkOwnersConsulted(u storage.Unreadable, g unreadableG
 func (ps *processState) checkGapsSurviveRestart(last *processState) {
 	now := ps.node.Unreadable()
 	for u, g := range last.gaps {
-		if u.Key == "" && ps.Harm() != disk.Rewound && !slices.Contains(now, u) &&
+		if u.Key == "" && ps.DiskCondition() != disk.RolledBack && !slices.Contains(now, u) &&
 			ps.isInStableLayout(g.under) && g.under.Owns(ps.ID, u.Partition) {
 			last.checkOwnersConsulted(u, g)
 		}

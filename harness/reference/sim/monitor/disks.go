@@ -25,7 +25,7 @@ func (ps *processState) checkDiskRead(c *storedCopy) {
 		}
 	case was.mustExist():
 		ps.recordViolation(copiesOnlyGrow, "%v is not what it wrote there", c)
-	case was.batchNumber+tornWritesMax <= was.engine.synced && ps.Harm() == disk.Damaged:
+	case was.batchNumber+tornWritesMax <= was.engine.synced && ps.DiskCondition() == disk.Damaged:
 		if !ps.loggedError {
 			ps.recordViolation(damageIsRepaired, "damage has undone a write of %v, and it has not noticed", c)
 		}

@@ -21,7 +21,7 @@ func (ps *processState) checkIdentityAfterRestart(last *processState, st admin.S
 	}
 
 	raised := ps.identity.Incarnation > last.identity.Incarnation
-	if ps.Harm() == disk.Rewound && ps.identity.Node == last.identity.Node && !raised {
+	if ps.DiskCondition() == disk.RolledBack && ps.identity.Node == last.identity.Node && !raised {
 		ps.forgottenActors = last.issuedActors // the disk is from before the last process began
 	}
 	if ps.anyDiskDamaged {
@@ -32,7 +32,7 @@ func (ps *processState) checkIdentityAfterRestart(last *processState, st admin.S
 	case step > 100: // also catches a decrease, which wraps around
 		ps.recordViolation(truthfulStatus, "its incarnation has jumped from %d to %d",
 			last.identity.Incarnation, ps.identity.Incarnation)
-	case last.Harm() == disk.Off && !last.closedCleanly && !raised:
+	case last.DiskCondition() == disk.PoweredOff && !last.closedCleanly && !raised:
 		ps.recordViolation(newActorsAfterCrash, "it has crashed, and goes on with the same incarnation")
 	case ps.identity.Node != last.identity.Node:
 		ps.recordViolation(stableIdentity, "it has taken a new identity")

@@ -135,7 +135,7 @@ func (s monitoredStreamConn) Beneath() grpc.ClientConnInterface { return s.monit
 func (s monitoredStreamConn) Try(
 	ctx context.Context, headers []string, method string, req, answer any, o ...grpc.CallOption,
 ) (handled bool, err error) {
-	if !slices.Contains(transport.Frequent, method) {
+	if !slices.Contains(transport.FrequentMethods, method) {
 		return false, nil
 	}
 	ended := s.proc.beginCall(ctx, s.to, req)

@@ -55,43 +55,43 @@ var (
 // Invariants of the work that a node must do.
 var (
 	// A write reaches each owner, or a hint for it.
-	writesReachOwners = invariant{"writes-reach-owners", invariantkind.Neglected}
+	writesReachOwners = invariant{"writes-reach-owners", invariantkind.SkippedStep}
 	// Hints do not wait while their owner answers.
-	hintsAreDelivered = invariant{"hints-are-delivered", invariantkind.Neglected}
+	hintsAreDelivered = invariant{"hints-are-delivered", invariantkind.SkippedStep}
 	// A read asks the nodes that may have what it needs.
-	readsAskOwners = invariant{"reads-ask-owners", invariantkind.Neglected}
+	readsAskOwners = invariant{"reads-ask-owners", invariantkind.SkippedStep}
 	// A read repairs stale owners, as its options specify.
-	readsRepair = invariant{"reads-repair", invariantkind.Neglected}
+	readsRepair = invariant{"reads-repair", invariantkind.SkippedStep}
 	// Anti-entropy repairs all differences, and hash trees are verified on schedule.
-	antiEntropyRepairs = invariant{"anti-entropy-repairs", invariantkind.Neglected}
+	antiEntropyRepairs = invariant{"anti-entropy-repairs", invariantkind.SkippedStep}
 	// Version vector entries that no record needs are pruned.
-	vectorsArePruned = invariant{"vectors-are-pruned", invariantkind.Neglected}
+	vectorsArePruned = invariant{"vectors-are-pruned", invariantkind.SkippedStep}
 	// A buffered write reaches the disk within the configured time.
-	buffersAreSynced = invariant{"buffers-are-synced", invariantkind.Neglected}
+	buffersAreSynced = invariant{"buffers-are-synced", invariantkind.SkippedStep}
 	// Reads use a new layout only when its owners have the data.
-	dataMovesBeforeReads = invariant{"data-moves-first", invariantkind.Neglected}
+	dataMovesBeforeReads = invariant{"data-moves-first", invariantkind.SkippedStep}
 	// The configured limits on requests, rates and hints hold.
-	limitsHold = invariant{"limits-hold", invariantkind.Neglected}
+	limitsHold = invariant{"limits-hold", invariantkind.SkippedStep}
 	// A node keeps probing and gossiping.
-	peersStayInTouch = invariant{"peers-stay-in-touch", invariantkind.Neglected}
+	peersStayInTouch = invariant{"peers-stay-in-touch", invariantkind.SkippedStep}
 	// A node reports drains and members to its process.
-	processIsNotified = invariant{"process-is-notified", invariantkind.Neglected}
+	processIsNotified = invariant{"process-is-notified", invariantkind.SkippedStep}
 	// After a crash, a node uses new actor IDs in version vectors.
-	newActorsAfterCrash = invariant{"crashes-end-actors", invariantkind.Neglected}
+	newActorsAfterCrash = invariant{"crashes-end-actors", invariantkind.SkippedStep}
 	// A node logs an error when it receives writes of its own that a rollback has made it forget.
-	rollbacksAreReported = invariant{"rollbacks-are-reported", invariantkind.Neglected}
+	rollbacksAreReported = invariant{"rollbacks-are-reported", invariantkind.SkippedStep}
 )
 
 // Invariants against needless failures, delays and work.
 var (
 	// A request fails or waits only if it has to.
-	availableWhenReachable = invariant{"available-when-reachable", invariantkind.Needless}
+	availableWhenReachable = invariant{"available-when-reachable", invariantkind.NeedlessAction}
 	// A node does not avoid an owner that answers.
-	responsiveOwnersAreUsed = invariant{"no-detours", invariantkind.Needless}
+	responsiveOwnersAreUsed = invariant{"no-detours", invariantkind.NeedlessAction}
 	// Equal copies are not repaired.
-	repairsNeedDifferences = invariant{"repairs-need-differences", invariantkind.Needless}
+	repairsNeedDifferences = invariant{"repairs-need-differences", invariantkind.NeedlessAction}
 	// A restart on the same disk keeps the node number, by which peers know the disk.
-	stableIdentity = invariant{"stable-identity", invariantkind.Needless}
+	stableIdentity = invariant{"stable-identity", invariantkind.NeedlessAction}
 	// A node logs an error only if there is a cause.
-	noFalseAlarms = invariant{"no-false-alarms", invariantkind.Needless}
+	noFalseAlarms = invariant{"no-false-alarms", invariantkind.NeedlessAction}
 )

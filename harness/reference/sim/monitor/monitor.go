@@ -39,7 +39,7 @@ type Monitor struct {
 type processState struct {
 	*Monitor
 	*diskState
-	sim.Seams
+	sim.NodeEnv
 	node              *node.Node // nil while the node is starting
 	links             map[store.NodeID]*peerCallHistory
 	requests          map[string]*clientRequest // by id
@@ -88,7 +88,7 @@ func New(configure func(*node.Config)) *Monitor {
 // Watch wraps an Open function so that its nodes are monitored; use it as the Watch field of
 // [sim.Options]. The nodes must come from [sim.Store].
 func (m *Monitor) Watch(open sim.Open) sim.Open {
-	return func(s sim.Seams) (sim.Process, error) {
+	return func(s sim.NodeEnv) (sim.Process, error) {
 		ps, last := m.beginProcess(s)
 		s.Disk, s.Peers, s.Logger = ps.wrapEngine, ps.dial, slog.New(logWatcher{s.Logger.Handler(), ps})
 		s.OnDrain = func(draining bool) { ps.runLockedIfAlive(func() { ps.notified.draining = draining }) }
@@ -107,10 +107,10 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 	}
 }
 
-func (m *Monitor) beginProcess(s sim.Seams) (p, last *processState) {
+func (m *Monitor) beginProcess(s sim.NodeEnv) (p, last *processState) {
 	p = &processState{
 		Monitor:   m,
-		Seams:     s,
+		NodeEnv:   s,
 		diskState: &diskState{copies: map[store.Key]keyCopies{}, lost: map[store.Key]*storedCopy{}},
 		links:     map[store.NodeID]*peerCallHistory{},
 		requests:  map[string]*clientRequest{},
@@ -176,8 +176,8 @@ const tickEvery = 500 * time.Millisecond
 
 // runLockedIfAlive runs an event handler under the lock. It ignores the events of a killed process.
 func (ps *processState) runLockedIfAlive(event func()) {
-	harm := ps.Harm()
-	if harm == disk.Off {
+	harm := ps.DiskCondition()
+	if harm == disk.PoweredOff {
 		return
 	}
 	ps.mu.Lock()
@@ -240,7 +240,7 @@ func (ps *processState) wasPausedSince(t time.Duration) bool {
 
 func (ps *processState) hasEnded() bool {
 	select {
-	case <-ps.Over:
+	case <-ps.Stopping:
 		return true
 	default:
 		return false
@@ -249,7 +249,7 @@ func (ps *processState) hasEnded() bool {
 
 // isHealthy reports whether the process is running on a healthy disk.
 func (ps *processState) isHealthy() bool {
-	return !ps.hasEnded() && ps.Harm() == disk.Well
+	return !ps.hasEnded() && ps.DiskCondition() == disk.Healthy
 }
 
 func (ps *processState) layouts() transition.History {

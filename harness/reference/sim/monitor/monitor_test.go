@@ -27,9 +27,9 @@ import (
 )
 
 // A bug alters a node's environment below the monitor, so that the node appears to misbehave.
-type bug func(*sim.Seams)
+type bug func(*sim.NodeEnv)
 
-func noBug(*sim.Seams) {}
+func noBug(*sim.NodeEnv) {}
 
 type droppingConn struct {
 	grpc.ClientConnInterface
@@ -45,7 +45,7 @@ func (c droppingConn) Invoke(ctx context.Context, method string, req, answer any
 
 // dropCalls reports success for the selected calls without making them.
 func dropCalls[Message any](which func(ofClient bool, m *Message) bool) bug {
-	return func(s *sim.Seams) {
+	return func(s *sim.NodeEnv) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
 			return droppingConn{dial(to), func(ofClient bool, req any) bool {
@@ -73,7 +73,7 @@ func (c repeatingConn) Invoke(ctx context.Context, method string, req, answer an
 
 // alterCalls lets times modify each call, and decide how often it is made.
 func alterCalls[Message any](times func(ctx *context.Context, m *Message) int) bug {
-	return func(s *sim.Seams) {
+	return func(s *sim.NodeEnv) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
 			return repeatingConn{dial(to), func(ctx *context.Context, req any) int {
@@ -100,7 +100,7 @@ func (b blindKV) Get(key []byte) ([]byte, bool, error) {
 }
 
 func wrapStorage(problem func(storage.KV) storage.KV) bug {
-	return func(s *sim.Seams) {
+	return func(s *sim.NodeEnv) {
 		wrap := s.Disk
 		s.Disk = func(kv storage.KV) storage.KV { return problem(wrap(kv)) }
 	}
@@ -142,7 +142,7 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 			}
 		}
 
-		c, err := sim.New(sim.Options{Watch: watch, Open: func(s sim.Seams) (sim.Process, error) {
+		c, err := sim.New(sim.Options{Watch: watch, Open: func(s sim.NodeEnv) (sim.Process, error) {
 			b(&s)
 			return sim.Store(nil)(s)
 		}})
@@ -153,7 +153,7 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 
 		conn, err := c.Conn(0, "n1")
 		must(err)
-		kv := client.New(conn, client.Options{Rand: sim.Names(0)})
+		kv := client.New(conn, client.Options{Rand: sim.WriteIDSource(0)})
 		for _, then := range []func(context.Context, harness.NodeID) error{c.Kill, c.Restart} {
 			time.Sleep(5 * time.Second)
 			for i := range 8 { // with a bug, requests may fail
@@ -209,18 +209,21 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 			dropCalls(func(ofClient bool, _ *merge) bool { return !ofClient }),
 		},
 		{
-			invariantkind.Neglected, "writes-reach-owners", "neither n2 nor a hint",
+			invariantkind.SkippedStep, "writes-reach-owners", "neither n2 nor a hint",
 			dropCalls(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
 		},
-		{invariantkind.Neglected, "reads-repair", "did not repair", dropCalls(matchAll[merge])},
+		{invariantkind.SkippedStep, "reads-repair", "did not repair", dropCalls(matchAll[merge])},
 		{
-			invariantkind.Neglected, "reads-ask-owners", "did not ask the owner",
+			invariantkind.SkippedStep, "reads-ask-owners", "did not ask the owner",
 			dropCalls(matchAll[storepb.ReplicaGetRequest]),
 		},
-		{invariantkind.Neglected, "peers-stay-in-touch", "has not probed", dropCalls(matchAll[storepb.PingRequest])},
-		{invariantkind.Neglected, "peers-stay-in-touch", "has not gossiped", dropCalls(matchAll[storepb.GossipRequest])},
+		{invariantkind.SkippedStep, "peers-stay-in-touch", "has not probed", dropCalls(matchAll[storepb.PingRequest])},
 		{
-			invariantkind.Neglected, "hints-are-delivered", "its hints for n2 have waited",
+			invariantkind.SkippedStep, "peers-stay-in-touch", "has not gossiped",
+			dropCalls(matchAll[storepb.GossipRequest]),
+		},
+		{
+			invariantkind.SkippedStep, "hints-are-delivered", "its hints for n2 have waited",
 			alterCalls(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
 		},
 		{
@@ -228,16 +231,25 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 			alterCalls(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
 		},
 		{
-			invariantkind.Neglected, "reads-ask-owners", "gave up on its floor",
+			invariantkind.SkippedStep, "reads-ask-owners", "gave up on its floor",
 			dropCalls(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},
 		{
 			invariantkind.LostCopy, "backups-restore", "does not bring back",
-			func(s *sim.Seams) { s.FS = logLosingFS{s.FS} },
+			func(s *sim.NodeEnv) { s.FS = logLosingFS{s.FS} },
 		},
-		{invariantkind.Neglected, "process-is-notified", "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
-		{invariantkind.Neglected, "process-is-notified", "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
-		{invariantkind.Needless, "no-false-alarms", `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
+		{
+			invariantkind.SkippedStep, "process-is-notified", "draining is true",
+			func(s *sim.NodeEnv) { s.OnDrain = nil },
+		},
+		{
+			invariantkind.SkippedStep, "process-is-notified", "of the members []",
+			func(s *sim.NodeEnv) { s.OnMembers = nil },
+		},
+		{
+			invariantkind.NeedlessAction, "no-false-alarms", `it logs "wolf"`,
+			func(s *sim.NodeEnv) { s.Logger.Error("wolf") },
+		},
 	} {
 		t.Run(c.says, func(t *testing.T) {
 			m := monitor.New(func(*node.Config) {})

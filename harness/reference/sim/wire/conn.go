@@ -142,7 +142,7 @@ func (call *rpcCall) decodeResponse(r rpcResponse, reply any, opts []grpc.CallOp
 		}
 	}
 
-	if unsent := call.conn.net.opts.Unsent; r.unsent && unsent != nil {
+	if unsent := call.conn.net.opts.MarkNotSent; r.unsent && unsent != nil {
 		return unsent(r.status.Err())
 	}
 	if r.status.Code() != codes.OK {
@@ -230,7 +230,7 @@ var _ grpc.ClientConnInterface = (*Conn)(nil)
 // sendRequest sends a call's request to the process that listens at the other end.
 func (n *Net) sendRequest(call *rpcCall) {
 	f := call.newPacket(Request, call.conn.link, call.conn.from, fate.Bytes(call.body), len(call.body))
-	f.deliver = func() (Fate, func()) {
+	f.deliver = func() (Outcome, func()) {
 		p := n.listeningProc(call.conn.link.To)
 		if p == nil || call.target != nil && p != call.target {
 			n.sendReset(call, "connection refused: nobody listens", call.refuseIfUndelivered())
@@ -244,7 +244,7 @@ func (n *Net) sendRequest(call *rpcCall) {
 // sendCancel notifies the server that the caller has given up.
 func (n *Net) sendCancel(call *rpcCall, owner *Proc) {
 	p := call.newPacket(Cancel, call.conn.link, owner, 0, 0)
-	p.deliver = func() (Fate, func()) {
+	p.deliver = func() (Outcome, func()) {
 		call.mu.Lock()
 		call.cancelled = true
 		stops := slices.Clone(call.cancelHandlers)
@@ -279,7 +279,7 @@ func (n *Net) sendReset(call *rpcCall, why string, unsent bool) {
 func (n *Net) sendResponse(call *rpcCall, kind Kind, owner *Proc, r rpcResponse, name uint64) {
 	n.callMessageHook(call, call.replyLink(), kind, r.body, r.status)
 	p := call.newPacket(kind, call.replyLink(), owner, name, len(r.body))
-	p.deliver = func() (Fate, func()) {
+	p.deliver = func() (Outcome, func()) {
 		if from := call.conn.from; from != nil && from.isDead() {
 			return Refused, nil
 		}

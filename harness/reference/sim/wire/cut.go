@@ -15,9 +15,9 @@ type partition struct {
 	dropped map[harness.Link]uint64
 }
 
-// Cut drops every packet on the links from now on, including those in flight. Faults may overlap.
-// A second Cut for the same fault adds links.
-func (n *Net) Cut(fault string, links []harness.Link) {
+// Block drops every packet on the links from now on, including those in flight. Faults may overlap.
+// A second Block for the same fault adds links.
+func (n *Net) Block(fault string, links []harness.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.cuts[fault]
@@ -30,8 +30,8 @@ func (n *Net) Cut(fault string, links []harness.Link) {
 	}
 }
 
-// Mend unblocks one fault's links and discards its counts. It ignores an unknown fault.
-func (n *Net) Mend(fault string) {
+// Unblock unblocks one fault's links and discards its counts. It ignores an unknown fault.
+func (n *Net) Unblock(fault string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.cuts, fault)
@@ -73,10 +73,10 @@ func (n *Net) dropIfBlocked(l harness.Link, count bool) (lost bool) {
 
 // linkBetweenGroups replaces each end of a link by its group, if it has one; see Options.Crowd.
 func (n *Net) linkBetweenGroups(l harness.Link) harness.Link {
-	if n.opts.Crowd == nil {
+	if n.opts.GroupOf == nil {
 		return l
 	}
-	return harness.Link{From: cmp.Or(n.opts.Crowd(l.From), l.From), To: cmp.Or(n.opts.Crowd(l.To), l.To)}
+	return harness.Link{From: cmp.Or(n.opts.GroupOf(l.From), l.From), To: cmp.Or(n.opts.GroupOf(l.To), l.To)}
 }
 
 // echoesPerProbe is the number of echoes per probe, so that a lossy link is not mistaken for a

@@ -32,7 +32,7 @@ func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 				defer a.proc.Close()
 				defer b.proc.Close()
 
-				n.Cut("f1", c.cut)
+				n.Block("f1", c.cut)
 				_, took, err := fetch(a.proc.Dial("n2"), "k", 300*time.Millisecond)
 				wantCode(t, err, c.code)
 				if c.code != codes.OK && (took < 300*time.Millisecond || took > 300*time.Millisecond+localDelayMax) {
@@ -53,8 +53,8 @@ func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 					t.Errorf("%d packets dropped; want drops: %t", dropped, c.code != codes.OK)
 				}
 
-				n.Mend("f1")
-				n.Mend("f1")
+				n.Unblock("f1")
+				n.Unblock("f1")
 				if _, _, err = fetch(a.proc.Dial("n2"), "k2", time.Second); err != nil {
 					t.Errorf("after the heal: %v", err)
 				}
@@ -70,12 +70,12 @@ func TestOverlappingCutsHealOneByOne(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
-		n.Cut("f1", links("c0", "n1"))
-		n.Cut("f2", links("c0", "n1"))
-		n.Mend("f1")
+		n.Block("f1", links("c0", "n1"))
+		n.Block("f2", links("c0", "n1"))
+		n.Unblock("f1")
 		_, _, err := fetch(n.Dial("c0", "n1"), "k", 100*time.Millisecond)
 		wantCode(t, err, codes.DeadlineExceeded)
-		n.Mend("f2")
+		n.Unblock("f2")
 		if _, _, err = fetch(n.Dial("c0", "n1"), "k", 100*time.Millisecond); err != nil {
 			t.Error(err)
 		}
@@ -90,7 +90,7 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
 
-		n.Cut("f1", links("c0", "n1"))
+		n.Block("f1", links("c0", "n1"))
 		var wg sync.WaitGroup
 		for i := range 50 {
 			wg.Go(func() {
@@ -101,7 +101,7 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 
 		wg.Wait()
 		time.Sleep(time.Second - n.now())
-		n.Mend("f1")
+		n.Unblock("f1")
 		time.Sleep(20 * time.Second)
 		at := s.called()
 		if len(at) == 0 || len(at) == 50 {
@@ -121,16 +121,16 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 func TestLongPartitionLosesPackets(t *testing.T) {
 	var lost []Packet
 	inBubble(t, Options{Trace: func(p Packet) {
-		if p.Fate == Lost {
+		if p.Outcome == Lost {
 			lost = append(lost, p)
 		}
 	}}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
-		n.Cut("f1", links("c0", "n1"))
+		n.Block("f1", links("c0", "n1"))
 		_, _, err := fetch(n.Dial("c0", "n1"), "k", time.Minute)
 		wantCode(t, err, codes.DeadlineExceeded)
-		n.Mend("f1")
+		n.Unblock("f1")
 		time.Sleep(time.Minute)
 		synctest.Wait()
 		if len(s.called()) != 0 {
@@ -400,7 +400,7 @@ func TestShapingsAddUpAndHealOneByOne(t *testing.T) {
 
 func TestProbeDistinguishesBlockedFromOpenLinks(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
-		n.Cut("f1", links("n1", "n2"))
+		n.Block("f1", links("n1", "n2"))
 		n.Shape("f2", harness.Shape{Loss: 0.3}, links("n2", "n1"))
 		for _, c := range []struct {
 			link harness.Link

@@ -94,7 +94,7 @@ func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.
 		hash:        name,
 		owner:       owner,
 		forKernel:   true,
-		deliver:     func() (Fate, func()) { return n.accept(near, fate.Hash(name, 2)) },
+		deliver:     func() (Outcome, func()) { return n.accept(near, fate.Hash(name, 2)) },
 		isAbandoned: near.isBroken,
 		onLost:      func() { near.breakSilently(syscall.ETIMEDOUT) },
 	})
@@ -116,7 +116,7 @@ func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.
 }
 
 // accept handles a connection request, and creates the server's end of the connection.
-func (n *Net) accept(near *Socket, name uint64) (Fate, func()) {
+func (n *Net) accept(near *Socket, name uint64) (Outcome, func()) {
 	replyLink := harness.Link{From: near.link.To, To: near.link.From}
 	p := n.listeningProc(replyLink.From)
 	var far *Socket
@@ -166,7 +166,7 @@ func (n *Net) refuseConnection(near *Socket, replyLink harness.Link, name uint64
 		callHash:     name,
 		noRetransmit: true,
 		hash:         fate.Hash(uint64(Reset), name),
-		deliver: func() (Fate, func()) {
+		deliver: func() (Outcome, func()) {
 			if !near.breakSilently(syscall.ECONNREFUSED) {
 				return Ignored, nil
 			}

@@ -15,24 +15,24 @@ type Options struct {
 	LatencyMax time.Duration // one way, slowest packet; default 5ms
 	// MessageBytesMax is the size limit of a request or reply; default 4 MiB, as in gRPC.
 	MessageBytesMax int
-	// Round, if set, rounds arrival times up to its multiples, so that packets arrive
+	// RoundArrivalsTo, if set, rounds arrival times up to its multiples, so that packets arrive
 	// simultaneously.
-	Round time.Duration
+	RoundArrivalsTo time.Duration
 	// RetransmitsMax is how often a dropped packet is resent. The default is 3, the last of them
 	// 1.4 to 1.8s after the first transmission.
 	RetransmitsMax int
 	// RetransmitAfter is the pause before the first retransmission, which doubles each time;
 	// default 200ms, as in Linux.
 	RetransmitAfter time.Duration
-	// Unsent, if set, wraps the error of a call that definitely reached no process because nothing
-	// was listening. Real client libraries mark such errors too.
-	Unsent func(error) error
-	// Unsteady optionally names a method whose replies are not deterministic. Their bytes are left
-	// out of the packet's hash.
-	Unsteady string
-	// Crowd, if set, returns the group that a process belongs to, or "". Blocking a group's link
+	// MarkNotSent, if set, wraps the error of a call that definitely reached no process because
+	// nothing was listening. Real client libraries mark such errors too.
+	MarkNotSent func(error) error
+	// UnhashedMethod optionally names a method whose replies are not deterministic. Their bytes are
+	// left out of the packet's hash.
+	UnhashedMethod string
+	// GroupOf, if set, returns the group that a process belongs to, or "". Blocking a group's link
 	// blocks that link for all its members.
-	Crowd func(harness.NodeID) harness.NodeID
+	GroupOf func(harness.NodeID) harness.NodeID
 	// Trace, if set, is called with every packet once its fate is known. It is called
 	// concurrently, and must not block.
 	Trace func(Packet)
@@ -100,7 +100,7 @@ func (n *Net) latency(l harness.Link, name uint64, late time.Duration) time.Dura
 	now := n.now()
 	h := fate.Hash(n.opts.Seed, 'l', hashLink(l), uint64(now), name)
 	d := fate.Between(n.opts.LatencyMin, n.opts.LatencyMax, h) + late
-	if r := n.opts.Round; r > 0 {
+	if r := n.opts.RoundArrivalsTo; r > 0 {
 		d = (now+d+r-1)/r*r - now
 	}
 	return d

@@ -24,7 +24,7 @@ type packet struct {
 
 	// deliver passes the packet to the receiver, and returns its fate and optional follow-up work.
 	// That work then runs in the packet's own goroutine.
-	deliver     func() (Fate, func())
+	deliver     func() (Outcome, func())
 	isAbandoned func() bool // reports whether the sender has abandoned it; optional
 	onLost      func()      // called when retransmission gives up; optional
 }

@@ -127,7 +127,7 @@ func (p *Proc) isDead() bool {
 }
 
 // acceptRequest accepts an incoming request, and returns the function that serves it.
-func (p *Proc) acceptRequest(call *rpcCall) (Fate, func()) {
+func (p *Proc) acceptRequest(call *rpcCall) (Outcome, func()) {
 	m, known := p.methods[call.method]
 	if limit := p.net.opts.MessageBytesMax; len(call.body) > limit {
 		p.respond(call, rpcResponse{status: status.Newf(codes.ResourceExhausted,
@@ -249,7 +249,7 @@ func (p *Proc) respond(call *rpcCall, r rpcResponse) {
 		r.status, wire = canonicalStatus(r.status)
 		name = fate.Hash(name, fate.Bytes(wire))
 	}
-	if call.method == p.net.opts.Unsteady {
+	if call.method == p.net.opts.UnhashedMethod {
 		name = 0
 	}
 	name += hashMetadata(r.header) + hashMetadata(r.trailer)

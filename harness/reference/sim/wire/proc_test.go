@@ -91,7 +91,7 @@ func TestNewIncarnationDoesNotServeItsPredecessorsRequests(t *testing.T) {
 // A client library may report a request as never sent only if that is certain.
 func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 	errUnsent := errors.New("unsent")
-	o := Options{Unsent: func(err error) error { return errors.Join(errUnsent, err) }}
+	o := Options{MarkNotSent: func(err error) error { return errors.Join(errUnsent, err) }}
 	inBubble(t, o, func(t *testing.T, n *Net) {
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); !errors.Is(err, errUnsent) {
 			t.Errorf("nobody listened: got %v; want errUnsent", err)

@@ -61,9 +61,9 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 		}
 
 		time.AfterFunc(300*time.Millisecond, func() {
-			n.Cut("f1", links("n1", "n2", "n2", "n1", "n1", "n3"))
+			n.Block("f1", links("n1", "n2", "n2", "n1", "n1", "n3"))
 		})
-		time.AfterFunc(900*time.Millisecond, func() { n.Mend("f1") })
+		time.AfterFunc(900*time.Millisecond, func() { n.Unblock("f1") })
 		time.AfterFunc(500*time.Millisecond, func() { n.Freeze("n4") })
 		time.AfterFunc(800*time.Millisecond, func() { n.Thaw("n4") })
 		time.AfterFunc(600*time.Millisecond, func() { toys["n5"].proc.Close() })

@@ -50,7 +50,7 @@ func (q rateLimitQueue) enqueue(now, takes time.Duration) (after rateLimitQueue,
 }
 
 // Shape degrades the links from now on, replacing any earlier shaping by the same fault. The
-// shapings of different faults combine; see [harness.Shape.With].
+// shapings of different faults combine.
 func (n *Net) Shape(fault string, s harness.Shape, links []harness.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

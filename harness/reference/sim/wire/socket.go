@@ -128,7 +128,7 @@ func (s *Socket) enqueue(b []byte, end bool) *packet {
 		onLost:      func() { s.breakSilently(syscall.ETIMEDOUT) },
 	}
 
-	p.deliver = func() (Fate, func()) {
+	p.deliver = func() (Outcome, func()) {
 		s.mu.Lock() // another goroutine may have appended to the segment
 		arrived, to := *g, s.peer
 		s.mu.Unlock()
@@ -147,7 +147,7 @@ func (s *Socket) isBroken() bool {
 }
 
 // receiveSegment receives a segment. Segments may arrive in any order.
-func (s *Socket) receiveSegment(g *segment) (Fate, func()) {
+func (s *Socket) receiveSegment(g *segment) (Outcome, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
@@ -327,7 +327,7 @@ func (s *Socket) sendReset() {
 		callHash:     s.hash,
 		noRetransmit: true,
 		hash:         fate.Hash(uint64(Reset), s.hash),
-		deliver: func() (Fate, func()) {
+		deliver: func() (Outcome, func()) {
 			if !to.breakSilently(syscall.ECONNRESET) {
 				return Ignored, nil
 			}

@@ -75,8 +75,8 @@ func TestSocketCarriesBytesInOrder(t *testing.T) {
 		inPair(t, Options{Seed: seed, RetransmitsMax: 8}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 			near, far := connectPair(t, n1, n2, l)
 			n.Shape("f1", harness.Shape{Jitter: 50 * time.Millisecond, Loss: 0.05, Duplicate: 0.5}, links("n1", "n2"))
-			time.AfterFunc(300*time.Millisecond, func() { n.Cut("f", links("n1", "n2")) })
-			time.AfterFunc(700*time.Millisecond, func() { n.Mend("f") })
+			time.AfterFunc(300*time.Millisecond, func() { n.Block("f", links("n1", "n2")) })
+			time.AfterFunc(700*time.Millisecond, func() { n.Unblock("f") })
 			time.AfterFunc(900*time.Millisecond, func() { n.Freeze("n2") })
 			time.AfterFunc(1400*time.Millisecond, func() { n.Thaw("n2") })
 
@@ -108,7 +108,7 @@ func TestSocketCarriesBytesInOrder(t *testing.T) {
 func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, far := connectPair(t, n1, n2, l)
-		n.Cut("f", links("n1", "n2", "n2", "n1"))
+		n.Block("f", links("n1", "n2", "n2", "n1"))
 		begin := n.now()
 		mustWrite(t, near, "lost")
 		wantError(t, near, syscall.ETIMEDOUT)
@@ -124,7 +124,7 @@ func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 		}
 
 		wantError(t, far, os.ErrDeadlineExceeded) // the other end was not notified
-		n.Mend("f")
+		n.Unblock("f")
 		if err := far.SetReadDeadline(time.Time{}); err != nil {
 			t.Fatal(err)
 		}
@@ -181,10 +181,10 @@ func TestReadersOfKilledProcessFailAtDistinctTimes(t *testing.T) {
 func TestKillDuringPartitionIsDetectedOnNextWrite(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, _ := connectPair(t, n1, n2, l)
-		n.Cut("f", links("n2", "n1"))
+		n.Block("f", links("n2", "n1"))
 		n2.Kill()
 		time.Sleep(time.Minute)
-		n.Mend("f")
+		n.Unblock("f")
 		if err := near.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
@@ -201,10 +201,10 @@ func TestConnectTimesOutDuringPartition(t *testing.T) {
 	for name, cut := range map[string][2]string{"there": {"n1", "n2"}, "back": {"n2", "n1"}} {
 		t.Run(name, func(t *testing.T) {
 			inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-				n.Cut("f", links(n1.id, n2.id)[:1])
+				n.Block("f", links(n1.id, n2.id)[:1])
 				if cut[0] == "n2" {
-					n.Mend("f")
-					n.Cut("f", links(n2.id, n1.id))
+					n.Unblock("f")
+					n.Block("f", links(n2.id, n1.id))
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 				defer cancel()
@@ -215,7 +215,7 @@ func TestConnectTimesOutDuringPartition(t *testing.T) {
 					t.Errorf("got %v after %v, want DeadlineExceeded after 500ms", err, n.now()-begin)
 				}
 
-				n.Mend("f")
+				n.Unblock("f")
 				near, err := n1.Connect(t.Context(), "n2")
 				if err != nil {
 					t.Fatalf("after the heal: %v", err)

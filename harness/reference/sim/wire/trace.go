@@ -25,20 +25,20 @@ func (call Kind) String() string {
 	return [...]string{"request", "reply", "cancel", "reset", "connect", "segment"}[call]
 }
 
-// A Fate is how a packet ended.
-type Fate uint8
+// An Outcome is how a packet ended.
+type Outcome uint8
 
 // Fates of packets.
 const (
-	Delivered Fate = iota
-	Ignored        // it arrived after its call or receiver had ended
-	Refused        // no process was listening
-	Lost           // dropped, even after the last retransmission
-	Orphaned       // its sender died before it was sent
+	Delivered Outcome = iota
+	Ignored           // it arrived after its call or receiver had ended
+	Refused           // no process was listening
+	Lost              // dropped, even after the last retransmission
+	Orphaned          // its sender died before it was sent
 )
 
 // String returns the fate's name in lower case.
-func (f Fate) String() string {
+func (f Outcome) String() string {
 	return [...]string{"delivered", "ignored", "refused", "lost", "orphaned"}[f]
 }
 
@@ -53,7 +53,7 @@ type Packet struct {
 	Sent      time.Duration
 	Ended     time.Duration // when it was delivered or given up
 	Tries     int           // transmissions
-	Fate      Fate
+	Outcome   Outcome
 }
 
 // A Tally is a checksum of a trace.
@@ -71,7 +71,7 @@ func (n *Net) Tally() Tally {
 
 // recordFate counts and traces a packet with its final fate. It skips a segment that a dying
 // process never sent, because whether gRPC closes a connection before the kernel does is a race.
-func (n *Net) recordFate(p *packet, end Fate) {
+func (n *Net) recordFate(p *packet, end Outcome) {
 	if end == Orphaned && p.kind == Segment && p.tries == 0 {
 		return
 	}
@@ -94,7 +94,7 @@ func (n *Net) recordFate(p *packet, end Fate) {
 			Sent:      p.sentAt,
 			Ended:     now,
 			Tries:     p.tries,
-			Fate:      end,
+			Outcome:   end,
 		})
 	}
 }

@@ -66,8 +66,8 @@ func New(o Options) (*Trial, error) {
 	return &Trial{o: o, singleCheckerWorkload: checked}, nil
 }
 
-// Judge runs a case and reports whether it shows the anomaly. It is a [shrink.Judge].
-func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
+// ShowsAnomaly runs a case and reports whether it shows the anomaly. It is a [shrink.Predicate].
+func (t *Trial) ShowsAnomaly(ctx context.Context, c shrink.Case) (bool, error) {
 	limited, cancel := context.WithTimeout(ctx, t.o.Limit)
 	defer cancel()
 
@@ -87,8 +87,8 @@ func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 	return Shows(res, t.o.Checker, t.o.Kind), nil
 }
 
-// Last returns why the last case did not run to its end, or nil.
-func (t *Trial) Last() error { return t.lastErr }
+// LastError returns why the last case did not run to its end, or nil.
+func (t *Trial) LastError() error { return t.lastErr }
 
 // Record runs a case once more with all checkers, and writes the run's folder, including the case,
 // below dir. report is runner.Options.Report. repeat returns the command that repeats the run from
@@ -138,9 +138,9 @@ func (t *Trial) runnerOptions(c shrink.Case, w harness.Workload) runner.Options 
 		Concurrency:   len(c.Threads),
 		Homes:         c.Threads,
 		Time:          c.Time,
-		StartLimit:    w.Terms.Pace.Startup,
-		OpTimeout:     w.Terms.Pace.Timeout,
-		ConvergeLimit: w.Terms.Pace.Settle,
+		StartLimit:    w.Terms.TimeLimits.Startup,
+		OpTimeout:     w.Terms.TimeLimits.Timeout,
+		ConvergeLimit: w.Terms.TimeLimits.Settle,
 		Recovery:      runner.Reported,
 		Started:       time.Now(), // real time, which the simulation does not see
 	}
@@ -170,7 +170,7 @@ func (t *Trial) simulate(ctx context.Context, c shrink.Case, o runner.Options) (
 	var run sync.WaitGroup // not waited for, because the simulation may hang
 	run.Go(func() {
 		var r runResult
-		rec, err := sim.Play(ctx, newCluster, o)
+		rec, err := sim.Run(ctx, newCluster, o)
 		if r.err = err; rec != nil {
 			r.rec = rec.Recording
 		}

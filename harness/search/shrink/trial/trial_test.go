@@ -40,7 +40,7 @@ func partition() harness.Nemesis { return new(nemesis.Partition) }
 func record(t *testing.T, w harness.Workload, seed uint64) *sim.Recording {
 	t.Helper()
 	newCluster, reached := reference.Simulate(sim.Options{Seed: seed}, w.Store)
-	rec, err := sim.Play(t.Context(), newCluster, runner.Options{
+	rec, err := sim.Run(t.Context(), newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: partition(), Target: reached, Time: 8 * time.Second,
 		Rate: 20,
 	})
@@ -109,7 +109,7 @@ func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 
 func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	trial, c := staleRead(t, func(*Options) {})
-	out, err := shrink.Shrink(t.Context(), c, shrink.Options{Judge: trial.Judge})
+	out, err := shrink.Shrink(t.Context(), c, shrink.Options{ShowsAnomaly: trial.ShowsAnomaly})
 	got := out.Case.Size()
 	if err != nil || !out.Minimal || got.Steps > 8 || got.Threads > 2 || got.Keys != 1 ||
 		got.Faults > 1 || got.Time > 10*time.Second {
@@ -134,7 +134,7 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	if err != nil || !ok {
 		t.Fatalf("the recorded folder has a case: %t, %v; want true", ok, err)
 	}
-	if shown, err := trial.Judge(t.Context(), stored); err != nil || !shown {
+	if shown, err := trial.ShowsAnomaly(t.Context(), stored); err != nil || !shown {
 		t.Errorf("the stored case shows it: %t, %v; want true", shown, err)
 	}
 	if _, ok, err := Load(root); ok || err != nil {
@@ -144,8 +144,8 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 
 func TestTimedOutRunDoesNotShowTheAnomaly(t *testing.T) {
 	trial, c := staleRead(t, func(o *Options) { o.Limit = time.Nanosecond })
-	if shown, err := trial.Judge(t.Context(), c); shown || err != nil || trial.Last() == nil {
-		t.Errorf("got %t, %v, last %v; want false, no error and a last run", shown, err, trial.Last())
+	if shown, err := trial.ShowsAnomaly(t.Context(), c); shown || err != nil || trial.LastError() == nil {
+		t.Errorf("got %t, %v, last %v; want false, no error and a last run", shown, err, trial.LastError())
 	}
 }
 
@@ -153,7 +153,7 @@ func TestInterruptedTrialReturnsTheContextError(t *testing.T) {
 	trial, c := staleRead(t, func(*Options) {})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if shown, err := trial.Judge(ctx, c); shown || !errors.Is(err, context.Canceled) {
+	if shown, err := trial.ShowsAnomaly(ctx, c); shown || !errors.Is(err, context.Canceled) {
 		t.Errorf("got %t, %v; want false, Canceled", shown, err)
 	}
 }
@@ -174,7 +174,7 @@ func TestHungSimulationIsReportedAndAbandoned(t *testing.T) {
 		}
 	})
 
-	if shown, err := trial.Judge(t.Context(), c); shown || !errors.Is(err, ErrHang) {
+	if shown, err := trial.ShowsAnomaly(t.Context(), c); shown || !errors.Is(err, ErrHang) {
 		t.Errorf("got %t, %v; want false, ErrHang", shown, err)
 	}
 	close(release)

@@ -121,8 +121,8 @@ func parseDescription(n *yamlfile.Node, o Options) (*description, error) {
 	}
 
 	d.abilities.Contexts = n.Find("get.context") != nil || n.Find("get.clock") != nil
-	d.abilities.Doubles = p.parseBool(n.Values["doubles"])
-	d.abilities.Collects = p.parseBool(n.Values["collects"]) || n.Find("get.tombstone") == nil
+	d.abilities.MayApplyTwice = p.parseBool(n.Values["doubles"])
+	d.abilities.CollectsTombstones = p.parseBool(n.Values["collects"]) || n.Find("get.tombstone") == nil
 
 	for _, name := range functionNames {
 		if described := n.Values[name]; described != nil {

@@ -220,8 +220,8 @@ func (s *runningStore) Open(_ context.Context, h thirdparty.Hello) (harness.Clie
 	return s.openClient(h.Node), nil
 }
 
-func (s *runningStore) Able(context.Context, thirdparty.Hello) (harness.Abilities, error) {
-	return s.Abilities(), nil
+func (s *runningStore) Abilities(context.Context, thirdparty.Hello) (harness.Abilities, error) {
+	return s.API.Abilities(), nil
 }
 
 func (s *runningStore) Initialize(ctx context.Context, h thirdparty.Hello) error {
@@ -291,7 +291,7 @@ func (s fakeStore) run(t *testing.T) (res harness.Result) {
 
 	test := s.test
 	test.Seed, test.Nemesis, test.Workload = 1, engine.NoNemesis, cmp.Or(test.Workload, "unique")
-	test.Rate, test.Time, test.Pace.Settle = 50, cmp.Or(test.Time, 5*time.Second), 3*time.Second
+	test.Rate, test.Time, test.TimeLimits.Settle = 50, cmp.Or(test.Time, 5*time.Second), 3*time.Second
 
 	synctest.Test(t, func(t *testing.T) {
 		r, err := engine.PrepareRun(t.Context(), test, engine.Env{Store: store, Secrets: s.secrets, ResultsDir: s.dir})

@@ -217,6 +217,6 @@ func jobOn(t *testing.T, store target.Store, nodes harness.Cluster, k suite.Conf
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Store, j.There = &store, nodes
+	j.Store, j.ExternalNodes = &store, nodes
 	return j
 }

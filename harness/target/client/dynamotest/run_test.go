@@ -27,18 +27,20 @@ var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 // open returns the protocol of a store, with clients that talk to the fake server.
 func open(name string, server *dynamotest.Store) thirdparty.Protocol {
 	if name == "garage" {
-		return thirdparty.NewDriverProtocol(k2v.Abilities(), func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-			return k2v.New(k2v.Options{
-				Address: h.Address, Region: h.Settings["region"], Transport: server.Transport(server.K2V),
+		return thirdparty.NewDriverProtocol(k2v.Abilities(),
+			func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+				return k2v.New(k2v.Options{
+					Address: h.Address, Region: h.Settings["region"], Transport: server.Transport(server.K2V),
+				}), nil
+			})
+	}
+	return thirdparty.NewDriverProtocol(riak.Abilities(),
+		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+			return riak.New(riak.Options{
+				Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
+				Transport: server.Transport(server.Riak),
 			}), nil
 		})
-	}
-	return thirdparty.NewDriverProtocol(riak.Abilities(), func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-		return riak.New(riak.Options{
-			Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
-			Transport: server.Transport(server.Riak),
-		}), nil
-	})
 }
 
 // builtIn returns a built-in target with the settings that the fake server supports.
@@ -133,6 +135,6 @@ func jobOn(t *testing.T, store target.Store, nodes harness.Cluster, k suite.Conf
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.Store, j.There = &store, nodes
+	j.Store, j.ExternalNodes = &store, nodes
 	return j
 }

@@ -289,8 +289,8 @@ func (c *client) call(ctx context.Context, what string, request any) (a response
 	return a, nil
 }
 
-// Leads reports whether the member at an address is the leader.
-func Leads(ctx context.Context, address string) (leads bool, err error) {
+// IsLeader reports whether the member at an address is the leader.
+func IsLeader(ctx context.Context, address string) (leads bool, err error) {
 	c := New(address, "", false).(*client)
 	defer func() { err = errors.Join(err, c.Close()) }()
 	return c.Leads(ctx)

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/client/login"
@@ -44,7 +44,10 @@ type Options struct {
 // Abilities returns the functions that clients support. It declares duplicates, because the K2V
 // specification lets Garage store a write twice after a network error.
 func Abilities() harness.Abilities {
-	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true, Doubles: true}
+	return harness.Abilities{
+		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true,
+		MayApplyTwice: true,
+	}
 }
 
 // New returns a client of a node. It connects with the first request.

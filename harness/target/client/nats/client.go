@@ -215,8 +215,8 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 	return reply, err
 }
 
-// Leads reports whether the server at an address leads the bucket's stream.
-func Leads(ctx context.Context, address string) (leads bool, err error) {
+// IsLeader reports whether the server at an address leads the bucket's stream.
+func IsLeader(ctx context.Context, address string) (leads bool, err error) {
 	c := &client{o: Options{Address: address}}
 	defer func() { err = errors.Join(err, c.Close()) }()
 	return c.Leads(ctx)

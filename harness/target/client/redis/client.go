@@ -178,8 +178,8 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 
 func (c *client) Close() error { return c.pool.Close() }
 
-// Leads reports whether the server at an address considers itself the primary.
-func Leads(ctx context.Context, address string) (leads bool, err error) {
+// IsLeader reports whether the server at an address considers itself the primary.
+func IsLeader(ctx context.Context, address string) (leads bool, err error) {
 	c := New(address, "").(*client)
 	defer func() { err = errors.Join(err, c.Close()) }()
 	return c.Leads(ctx)

@@ -44,7 +44,7 @@ type Options struct {
 func Abilities() harness.Abilities {
 	return harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true,
-		Doubles: true, Collects: true,
+		MayApplyTwice: true, CollectsTombstones: true,
 	}
 }
 

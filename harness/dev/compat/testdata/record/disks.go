@@ -57,21 +57,21 @@ func main() {
 	check(file.Close())
 }
 
-func start(ctx context.Context, seed uint64) (*sim.Cluster, map[store.NodeID]sim.Seams) {
-	seams := map[store.NodeID]sim.Seams{}
+func start(ctx context.Context, seed uint64) (*sim.Cluster, map[store.NodeID]sim.NodeEnv) {
+	envs := map[store.NodeID]sim.NodeEnv{}
 	open := sim.Store(func(c *node.Config) { c.Partitions, c.MemtableSizeBytes = 16, 8<<10 })
-	c := must(sim.New(sim.Options{Seed: seed, Open: func(s sim.Seams) (sim.Process, error) {
-		seams[s.ID] = s
+	c := must(sim.New(sim.Options{Seed: seed, Open: func(s sim.NodeEnv) (sim.Process, error) {
+		envs[s.ID] = s
 		s.FS = struct{ vfs.FS }{s.FS} // it stands for a disk: nodes write no archives into memory
 		return open(s)
 	}}))
 	check(c.Start(ctx))
-	return c, seams
+	return c, envs
 }
 
 // archive has another cluster write some keys of partition 0, and gives its owners the archive.
 func archive(ctx context.Context, out *zip.Writer) map[store.Key][]string {
-	c, seams := start(ctx, 1)
+	c, envs := start(ctx, 1)
 	kv := client.New(must(c.Conn(0, "n1")), client.Options{})
 	values, l := map[store.Key][]string{}, must(kv.Layout(ctx))
 	for n := 0; len(values) < 5; n++ {
@@ -83,7 +83,7 @@ func archive(ctx context.Context, out *zip.Writer) map[store.Key][]string {
 	for _, id := range l.Partitions[0][:l.Replicas] {
 		must(client.NewAdmin(must(c.Conn(0, harness.NodeID(id)))).Archive(ctx, "whole", 0))
 		const name = "partition-0000"
-		f := must(seams[id].FS.Open(path.Join(seams[id].Dir, "backups", "whole", name)))
+		f := must(envs[id].FS.Open(path.Join(envs[id].Dir, "backups", "whole", name)))
 		whole := must(io.ReadAll(f))
 		check(f.Close())
 		flipped := slices.Clone(whole)
@@ -102,7 +102,7 @@ func archive(ctx context.Context, out *zip.Writer) map[store.Key][]string {
 
 func record(ctx context.Context, out *zip.Writer) {
 	values := archive(ctx, out)
-	c, seams := start(ctx, 0)
+	c, envs := start(ctx, 0)
 	kv := client.New(must(c.Conn(0, "n1")), client.Options{})
 	keys := neighbours(must(kv.Layout(ctx)))
 	early := len(keys)
@@ -131,7 +131,7 @@ func record(ctx context.Context, out *zip.Writer) {
 	} {
 		id := fmt.Sprint("n", i+1)
 		check(end(ctx, harness.NodeID(id)))
-		s := seams[store.NodeID(id)]
+		s := envs[store.NodeID(id)]
 		pack(out, id, s.FS, s.Dir)
 	}
 	check(json.NewEncoder(must(out.Create("values.json"))).Encode(values))

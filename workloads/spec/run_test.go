@@ -48,7 +48,7 @@ func TestTableListsRunsWithTheirReports(t *testing.T) {
 
 	other := harness.Plan{
 		Target: "etcd", Nemesis: "kill",
-		Terms: harness.Terms{Promise: harness.Linearizable, Version: "3.4"},
+		Terms: harness.Terms{Model: harness.Linearizable, Version: "3.4"},
 	}
 
 	r.SpecReports = r.SpecReports[:1]

@@ -22,16 +22,16 @@ type Recording struct {
 	Tally wire.Tally // checksum of all packets; equal for identical runs
 }
 
-// Play executes a run on the cluster that fresh returns. It uses a new synctest bubble, so virtual
+// Run executes a run on the cluster that fresh returns. It uses a new synctest bubble, so virtual
 // time passes as fast as possible. Nothing in o that blocks or draws random numbers may be shared
-// with another run. That includes the target, whose clients must generate write IDs with [Names].
-// The history then depends only on the seed and the options, not on the machine.
+// with another run. That includes the target, whose clients must generate write IDs with
+// [WriteIDSource]. The history then depends only on the seed and the options, not on the machine.
 //
 // The recording is nil only if the run never started. Check it afterwards, by passing it and o to
 // runner.Conclude. If the run has a folder, its trace is saved there. Canceling ctx ends the run
-// within a virtual second. If the store hangs without waiting for virtual time, Play hangs too, so
+// within a virtual second. If the store hangs without waiting for virtual time, Run hangs too, so
 // supervise it from another process.
-func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) (*Recording, error) {
+func Run(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) (*Recording, error) {
 	var rec *Recording
 	var runErr error
 	err := bubble.Run(func() {
@@ -74,8 +74,8 @@ func newTraceSaver(dir string, lines []trace.Line) func(harness.Result, []harnes
 	}
 }
 
-// Names returns the random source from which a run's clients generate write IDs.
-func Names(seed uint64) store.Rand {
+// WriteIDSource returns the random source from which a run's clients generate write IDs.
+func WriteIDSource(seed uint64) store.Rand {
 	base := fate.Hash(seed, 'n')
 	return func(names ...uint64) uint64 { return fate.Hash(base, fate.Hash(names...)) }
 }

@@ -12,11 +12,11 @@ import (
 var errInUse = errors.New("its files are in use: stop it first")
 
 // DiskFaults lists the supported disk faults. It is valid after Start.
-func (c *Own) DiskFaults() []string { return slices.Clone(c.diskFaults) }
+func (c *ReferenceCluster) DiskFaults() []string { return slices.Clone(c.diskFaults) }
 
-// Disturb damages a file, or makes system calls slow or fail. The fault persists across restarts
-// of the store.
-func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
+// InjectDiskFault damages a file, or makes system calls slow or fail. The fault persists across
+// restarts of the store.
+func (c *ReferenceCluster) InjectDiskFault(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
 	return c.withNodeLock(ctx, "disturb the disk of", id, func(n *node) error {
 		err := f.Valid()
 		for _, what := range f.Does() {
@@ -54,8 +54,8 @@ func (n *node) applyDiskFault(ctx context.Context) error {
 	return n.shell().Trace(ctx, n.id, n.process.pid, n.disk)
 }
 
-// Undisturb heals a node's disk fault.
-func (c *Own) Undisturb(ctx context.Context, id harness.NodeID) error {
+// HealDiskFault heals a node's disk fault.
+func (c *ReferenceCluster) HealDiskFault(ctx context.Context, id harness.NodeID) error {
 	return c.withNodeLock(ctx, "heal the disk of", id, func(n *node) error { return n.healDiskFault(ctx) })
 }
 
@@ -64,7 +64,7 @@ func (n *node) healDiskFault(ctx context.Context) error {
 		if err := n.failIfInState(ctx, errInUse, stateRunning, statePaused); err != nil {
 			return err
 		}
-		if err := n.shell().Mend(ctx, dataDir); err != nil {
+		if err := n.shell().RepairFile(ctx, dataDir); err != nil {
 			return err
 		}
 	}
@@ -72,8 +72,8 @@ func (n *node) healDiskFault(ctx context.Context) error {
 	return n.shell().Untrace(ctx)
 }
 
-// Disturbed counts the system calls or files that the active fault has affected.
-func (c *Own) Disturbed(ctx context.Context, id harness.NodeID) (hit uint64, err error) {
+// DiskFaultHits counts the system calls or files that the active fault has affected.
+func (c *ReferenceCluster) DiskFaultHits(ctx context.Context, id harness.NodeID) (hit uint64, err error) {
 	err = c.withNodeLock(ctx, "check the disk of", id, func(n *node) (err error) {
 		if hit = 1; !n.disk.HarmsFile() {
 			hit, err = n.shell().Traced(ctx)

@@ -13,7 +13,7 @@ import (
 
 // Add starts a node that joins the cluster. Its pod is outside the StatefulSet, which can only
 // remove its last pod. As on Docker, partitions do not affect added nodes.
-func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Add(ctx context.Context, id harness.NodeID) error {
 	c.mu.Lock()
 	_, taken := c.nodes[id]
 	if !taken {
@@ -47,14 +47,14 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 }
 
 // joinArgs returns the command-line arguments for a node that joins the cluster.
-func (c *Own) joinArgs(n *node) []string {
+func (c *ReferenceCluster) joinArgs(n *node) []string {
 	seeds := c.memberAddresses()
 	delete(seeds, n.id)
-	return c.store.Join(harness.Life(n.id, n.wiped), c.Address(n.id), slices.Sorted(maps.Values(seeds)))
+	return c.store.Join(harness.NodeAfterWipes(n.id, n.wiped), c.Address(n.id), slices.Sorted(maps.Values(seeds)))
 }
 
 // Remove ends an added node and deletes its pod.
-func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Remove(ctx context.Context, id harness.NodeID) error {
 	if slices.Contains(c.ids, id) {
 		return fmt.Errorf("remove %s: it is an initial node", id)
 	}
@@ -83,14 +83,14 @@ func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
 }
 
 // Spares lists the added machines.
-func (c *Own) Spares() []harness.NodeID {
+func (c *ReferenceCluster) Spares() []harness.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.spares)
 }
 
 // Wipe empties the disk of a dead node. After its next start the node joins as a new member.
-func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Wipe(ctx context.Context, id harness.NodeID) error {
 	return c.withNodeLock(ctx, "wipe", id, func(n *node) error {
 		if err := n.failIfInState(ctx, errInUse, stateRunning, statePaused); err != nil {
 			return err

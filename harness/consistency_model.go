@@ -106,9 +106,9 @@ func ParseConsistencyModel(s string) (ConsistencyModel, error) {
 	return "", fmt.Errorf("%s %q: choose one of %s", problem, s, strings.Join(known, ", "))
 }
 
-// Says names the consistency model in a sentence: "linearizability for registers". things is what
-// clients read and write.
-func (p ConsistencyModel) Says(things string) string {
+// Describe names the consistency model in a sentence: "linearizability for registers". things is
+// what clients read and write.
+func (p ConsistencyModel) Describe(things string) string {
 	for _, c := range Claims() {
 		if c.Promise == p {
 			return c.name + " for " + things

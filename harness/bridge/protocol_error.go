@@ -7,19 +7,19 @@ import (
 
 // Rules of the protocol that the bridge itself checks. Package rules checks these and more.
 const (
-	Starts  = "is a program that can be started"
-	Greets  = "greets with its first line, before it connects to the store"
-	Speaks  = "speaks version 1 of the protocol"
-	Names   = "names functions that there are"
-	Prints  = "prints one JSON object a line, and nothing else"
-	Words   = "answers in the words of docs/HISTORY.md"
-	Answers = "answers each operation once"
-	Stays   = "stays until its input ends"
-	Ends    = "ends when its input ends"
+	RuleStarts          = "is a program that can be started"
+	RuleGreetsFirst     = "greets with its first line, before it connects to the store"
+	RuleProtocolVersion = "speaks version 1 of the protocol"
+	RuleKnownFunctions  = "names functions that there are"
+	RuleJSONLines       = "prints one JSON object a line, and nothing else"
+	RuleResponseFormat  = "answers in the words of docs/HISTORY.md"
+	RuleAnswersOnce     = "answers each operation once"
+	RuleRunsUntilEOF    = "stays until its input ends"
+	RuleExitsAtEOF      = "ends when its input ends"
 )
 
-// A Broken is the error for a client program that violated a rule of the protocol.
-type Broken struct {
+// A ProtocolError is the error for a client program that violated a rule of the protocol.
+type ProtocolError struct {
 	Rule    string // what a client should do, for example "answers each operation once"
 	Problem string // what this one did instead
 	Remedy  string // how to correct it
@@ -27,15 +27,15 @@ type Broken struct {
 }
 
 // Unwrap returns the cause, if there is one: [context.DeadlineExceeded] if an answer was late.
-func (b *Broken) Unwrap() error { return b.cause }
+func (b *ProtocolError) Unwrap() error { return b.cause }
 
-func newViolation(rule, problem, remedy string) *Broken {
-	return &Broken{Rule: rule, Problem: problem, Remedy: remedy}
+func newViolation(rule, problem, remedy string) *ProtocolError {
+	return &ProtocolError{Rule: rule, Problem: problem, Remedy: remedy}
 }
 
 // Error returns the problem, the rule and the remedy in one sentence.
-func (b *Broken) Error() string {
-	if b.Rule == "" || b.Rule == Words { // the released text of Words names a page that has moved
+func (b *ProtocolError) Error() string {
+	if b.Rule == "" || b.Rule == RuleResponseFormat { // the released text of Words names a page that has moved
 		return b.Problem + ": " + b.Remedy
 	}
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)

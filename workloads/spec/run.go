@@ -23,16 +23,18 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// Play runs a test and returns its result. The environment sets the seed, the cluster and the
+// Run runs a test and returns its result. The environment sets the seed, the cluster and the
 // results folder. It also sets the length of the load, unless k asks for a longer one. A
 // spec with the label [mark.Control] runs that load only if a short one shows no violation.
-func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config) harness.Result {
+func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config) harness.Result {
 	ginkgo.GinkgoHelper()
-	return Find(ctx, lookup, k)
+	return RunControl(ctx, lookup, k)
 }
 
-// Find is [Play] for a control that must show anomalies of all these kinds.
-func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
+// RunControl is [Run] for a control that must show anomalies of all these kinds.
+func RunControl(
+	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string,
+) harness.Result {
 	ginkgo.GinkgoHelper()
 	k, hooks, run := prepare(ctx, lookup, Current(lookup), k)
 	j, err := suite.JobOf(k)
@@ -91,7 +93,7 @@ func prepare(
 	ctx context.Context, lookup func(string) (string, bool), s Settings, k suite.Config,
 ) (suite.Config, launch.Hooks, runEventPrinter) {
 	ginkgo.GinkgoHelper()
-	s, warning := s.Settle(func() error { return docker.Reachable(ctx) })
+	s, warning := s.WithAvailableCluster(func() error { return docker.Reachable(ctx) })
 	simulated := launch.Simulated(s.Cluster)
 	Needs("CLUSTER=docker", !simulated || isReferenceStore(k))
 	k, needs := CurrentQuorums(lookup).applyTo(k)
@@ -207,7 +209,7 @@ func runAndPrint(ctx context.Context, j launch.Job, run runEventPrinter) harness
 	if j.Script == nil {
 		execute = launch.Run
 		j.Planned = func(p harness.Plan, _ string) {
-			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
+			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.Backend, p.Seed, len(p.Schedule))
 			failOnPrintError(report.WritePlan(ginkgo.GinkgoWriter, p))
 		}
 	}
@@ -269,12 +271,12 @@ func firstVerdictReason(res harness.Result, weak bool) string {
 func thirdPartyCells(p harness.Plan, settings string) string {
 	return strings.Join([]string{
 		strings.TrimSpace(p.Target + " " + p.Terms.Version), cmp.Or(settings, "-"), p.Nemesis,
-		string(p.Terms.Promise),
+		string(p.Terms.Model),
 	}, cellSeparator)
 }
 
-// Suite returns a name for a run that is also a valid folder name.
-func Suite(workload, nemesis string) string {
+// RunName returns a name for a run that is also a valid folder name.
+func RunName(workload, nemesis string) string {
 	if nemesis == "all" {
 		return workload + "-chaos"
 	}

@@ -62,13 +62,13 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if o := a.Options; o.Workload.Terms.Pace != c.pace || o.Time != c.time ||
+		if o := a.Options; o.Workload.Terms.TimeLimits != c.pace || o.Time != c.time ||
 			o.StartLimit != c.pace.Startup || o.OpTimeout != c.pace.Timeout || o.ConvergeLimit != c.pace.Settle {
 			t.Errorf("%s: got %+v, want the pace %+v and a load of %v", name, o, c.pace, c.time)
 		}
 		p, dir := storeTestRun(t, c.k)
 		if got, err := launch.LoadStoredTest(dir, p, launch.Env{}); err != nil ||
-			commandLine(got) != p.Repeat || got.Pace != c.k.Pace {
+			commandLine(got) != p.Repeat || got.TimeLimits != c.k.Pace {
 			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, commandLine(got), p.Repeat)
 		}
 	}
@@ -91,7 +91,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 			t.Fatalf("%s: %v", store, err)
 		}
 		o := a.Options
-		f := o.Nemesis.Plan(runner.Stream(1, "schedule"), engine.NodeNames(3), o.Time)[0]
+		f := o.Nemesis.Plan(runner.RandomStream(1, "schedule"), engine.NodeNames(3), o.Time)[0]
 		if o.Time != want.load || f.Stop-f.Start < want.fault || noted != (want.load != 12*s) {
 			t.Errorf("%s: got a fault of %v in %v, noted: %t; want at least %v in %v, noted if extended",
 				store, f.Stop-f.Start, o.Time, noted, want.fault, want.load)
@@ -112,8 +112,8 @@ func TestShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 		out, err := replay.Shrink(t.Context(), replay.ShrinkOptions{
 			Path: res.Dir, Budget: time.Hour, Env: withResults(m, filepath.Dir(res.Dir)),
 		})
-		if p := out.Result.Plan; err != nil || p.Time >= 30*time.Second || p.Terms.Pace.Timeout != 7*time.Second {
-			t.Errorf("%v: %v with %+v, want a load under 30s with a timeout of 7s", err, p.Time, p.Terms.Pace)
+		if p := out.Result.Plan; err != nil || p.Time >= 30*time.Second || p.Terms.TimeLimits.Timeout != 7*time.Second {
+			t.Errorf("%v: %v with %+v, want a load under 30s with a timeout of 7s", err, p.Time, p.Terms.TimeLimits)
 		}
 	})
 }

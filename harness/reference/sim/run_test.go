@@ -40,7 +40,7 @@ func scenario(seed uint64, w harness.Workload) (func() (*sim.Cluster, error), ru
 	fresh := func() (*sim.Cluster, error) { return sim.NewStore(sim.Options{Seed: seed}, nil) }
 	return fresh, runner.Options{
 		Seed: seed, Workload: w, Nemesis: nemesis.Compose(new(nemesis.Partition), new(nemesis.Pause)),
-		Target: reference.NewSeededTarget(sim.Names(seed)), Time: 20 * time.Second, Rate: 15,
+		Target: reference.NewSeededTarget(sim.WriteIDSource(seed)), Time: 20 * time.Second, Rate: 15,
 	}
 }
 
@@ -49,7 +49,7 @@ func play(t *testing.T, seed uint64, w harness.Workload) (history []byte, rec *s
 	var journal bytes.Buffer
 	fresh, o := scenario(seed, w)
 	o.Journal = &journal
-	rec, err := sim.Play(t.Context(), fresh, o)
+	rec, err := sim.Run(t.Context(), fresh, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func firstDifferentLine(a, b []byte) string {
 func TestSimulatedRunIsValid(t *testing.T) {
 	for _, w := range workloads() {
 		fresh, o := scenario(7, w)
-		rec, err := sim.Play(t.Context(), fresh, o)
+		rec, err := sim.Run(t.Context(), fresh, o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +126,7 @@ func TestInterruptedRunEndsSoon(t *testing.T) {
 		}
 	})
 
-	rec, err := sim.Play(ctx, fresh, o)
+	rec, err := sim.Run(ctx, fresh, o)
 	if !errors.Is(err, context.Canceled) || rec == nil {
 		t.Fatalf("got %v, %v; want a recording and context.Canceled", rec, err)
 	}
@@ -146,7 +146,7 @@ func (f writerFunc) Write(p []byte) (int, error) { f(p); return len(p), nil }
 func TestPlayReturnsClusterCreationError(t *testing.T) {
 	_, o := scenario(1, workloads()[0])
 	broken := errors.New("no cluster today")
-	if rec, err := sim.Play(t.Context(), func() (*sim.Cluster, error) {
+	if rec, err := sim.Run(t.Context(), func() (*sim.Cluster, error) {
 		return nil, broken
 	}, o); !errors.Is(err, broken) || rec != nil {
 		t.Errorf("got %v, %v; want no recording and %v", rec, err, broken)
@@ -157,7 +157,7 @@ func TestPlayReturnsClusterCreationError(t *testing.T) {
 func BenchmarkPlay(b *testing.B) {
 	for i := range b.N {
 		fresh, o := scenario(uint64(i), workloads()[0])
-		rec, err := sim.Play(b.Context(), fresh, o)
+		rec, err := sim.Run(b.Context(), fresh, o)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -171,7 +171,7 @@ func BenchmarkPlay(b *testing.B) {
 func TestSavedRunHasTrace(t *testing.T) {
 	fresh, o := scenario(3, workloads()[0])
 	o.Dir, o.Time = t.TempDir(), 8*time.Second
-	rec, err := sim.Play(t.Context(), fresh, o)
+	rec, err := sim.Run(t.Context(), fresh, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,9 +18,9 @@ import (
 	"cartwheel/nemesis/inject"
 )
 
-// An Own cluster runs the reference store as a StatefulSet. Its data lasts as long as its pods. It
-// needs neither DNS nor persistent volumes. It can be started only once.
-type Own struct {
+// A ReferenceCluster runs the reference store as a StatefulSet. Its data lasts as long as
+// its pods. It needs neither DNS nor persistent volumes. It can be started only once.
+type ReferenceCluster struct {
 	*baseCluster
 	store      docker.Options
 	image      kube.Image
@@ -29,7 +29,7 @@ type Own struct {
 	added      int              // spare pods created so far; guarded by mu
 }
 
-// An ownNodeState holds the state of a node in an [Own] cluster.
+// An ownNodeState holds the state of a node in an [ReferenceCluster] cluster.
 type ownNodeState struct {
 	args  []string // arguments for the next start
 	wiped int
@@ -46,25 +46,29 @@ const (
 // New returns a cluster that is not started. The image must be [docker.ToolsImage] plus
 // cartwheeld. Only these fields of store are used: Nodes, Command, Join, the ports, Env and
 // ClockFile.
-func New(o Options, store docker.Options, image kube.Image) *Own {
+func New(o Options, store docker.Options, image kube.Image) *ReferenceCluster {
 	pods := statefulSetPodNames(o.Run.Name, 0, store.Nodes)
-	return &Own{baseCluster: newBaseCluster(o, pods), store: store, image: image}
+	return &ReferenceCluster{baseCluster: newBaseCluster(o, pods), store: store, image: image}
 }
 
 // Address returns the client address of the node's pod. It is reachable only inside the cluster.
-func (c *Own) Address(id harness.NodeID) string { return c.addressWithPort(id, c.store.Port) }
+func (c *ReferenceCluster) Address(id harness.NodeID) string {
+	return c.addressWithPort(id, c.store.Port)
+}
 
 // AdminAddress returns the address for the harness's own requests, which no fault blocks.
-func (c *Own) AdminAddress(id harness.NodeID) string { return c.addressWithPort(id, c.store.AdminPort) }
+func (c *ReferenceCluster) AdminAddress(id harness.NodeID) string {
+	return c.addressWithPort(id, c.store.AdminPort)
+}
 
-func (c *Own) addressWithPort(id harness.NodeID, port int) string {
+func (c *ReferenceCluster) addressWithPort(id harness.NodeID, port int) string {
 	if a := c.address(id); a.IsValid() {
 		return netip.AddrPortFrom(a, uint16(port)).String()
 	}
 	return ""
 }
 
-func (c *Own) memberAddresses() map[harness.NodeID]string {
+func (c *ReferenceCluster) memberAddresses() map[harness.NodeID]string {
 	all := map[harness.NodeID]string{}
 	for _, id := range c.ids {
 		all[id] = c.Address(id)
@@ -73,7 +77,7 @@ func (c *Own) memberAddresses() map[harness.NodeID]string {
 }
 
 // Start creates the pods, and starts the store when all have addresses and rules.
-func (c *Own) Start(ctx context.Context) error {
+func (c *ReferenceCluster) Start(ctx context.Context) error {
 	if c.clients != nil {
 		return errStarted
 	}
@@ -83,7 +87,7 @@ func (c *Own) Start(ctx context.Context) error {
 	return nil
 }
 
-func (c *Own) start(ctx context.Context) error {
+func (c *ReferenceCluster) start(ctx context.Context) error {
 	run, pod := c.opts.Run, c.podManifest("")
 	if err := c.createClientPod(ctx, run.Name+"-clients"); err != nil {
 		return err
@@ -120,7 +124,7 @@ func (c *Own) start(ctx context.Context) error {
 
 // podManifest returns the manifest of a node's pod. Only fault injection uses its capabilities; the
 // store runs as an unprivileged user.
-func (c *Own) podManifest(name string) corev1.Pod {
+func (c *ReferenceCluster) podManifest(name string) corev1.Pod {
 	box := containerSpec(toolsContainer, c.image, []string{"bash", "-c", idleScript},
 		"NET_ADMIN", "NET_RAW", "SETUID", "SETGID", "KILL", "SYS_PTRACE", "DAC_OVERRIDE")
 	box.VolumeMounts = []corev1.VolumeMount{
@@ -137,14 +141,14 @@ func (c *Own) podManifest(name string) corev1.Pod {
 }
 
 // awaitPod waits for a node's pod.
-func (c *Own) awaitPod(ctx context.Context, n *node) error {
+func (c *ReferenceCluster) awaitPod(ctx context.Context, n *node) error {
 	address, err := c.opts.awaitPodRunning(ctx, n.pod)
 	n.podNetwork.Store(&podNetwork{Site: inject.Site{Address: address, Shell: c.opts.podShell(n.pod)}})
 	return err
 }
 
 // startStore starts the store unless it is running.
-func (c *Own) startStore(ctx context.Context, n *node) error {
+func (c *ReferenceCluster) startStore(ctx context.Context, n *node) error {
 	if state, err := n.processState(ctx); state != stateDead {
 		return err
 	}
@@ -164,12 +168,12 @@ func (c *Own) startStore(ctx context.Context, n *node) error {
 }
 
 // Kill ends the store by SIGKILL. Its pod stays.
-func (c *Own) Kill(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Kill(ctx context.Context, id harness.NodeID) error {
 	return c.withNodeLock(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate ends the store by SIGTERM.
-func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Terminate(ctx context.Context, id harness.NodeID) error {
 	return c.withNodeLock(ctx, "terminate", id, func(n *node) error {
 		if err := n.failIfInState(ctx, errFrozen, statePaused); err != nil {
 			return err
@@ -179,23 +183,23 @@ func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
 }
 
 // Restart starts the store again in its pod.
-func (c *Own) Restart(ctx context.Context, id harness.NodeID) error {
+func (c *ReferenceCluster) Restart(ctx context.Context, id harness.NodeID) error {
 	return c.withNodeLock(ctx, "restart", id, func(n *node) error { return c.startStore(ctx, n) })
 }
 
 // Skew writes the node's clock file. Only a client can measure the offset.
-func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error {
+func (c *ReferenceCluster) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error {
 	return c.withNodeLock(ctx, "skew the clock of", id, func(n *node) error {
 		return n.shell().Skew(ctx, c.store.ClockFile, s)
 	})
 }
 
 // Logs writes what all processes of the node have printed.
-func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+func (c *ReferenceCluster) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 	return c.copyTimestampedLogs(ctx, id, monitor.StripTimestamps(w))
 }
 
-func (c *Own) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+func (c *ReferenceCluster) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 	return c.withNodeLock(ctx, "logs of", id, func(n *node) error {
 		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: toolsContainer, Timestamps: true}, w)
 	})
