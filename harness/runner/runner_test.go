@@ -631,8 +631,8 @@ func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 			t.Errorf("it took %v, with %d lines; want at most 5m and at least 20", took, len(h))
 		}
 		if stacks, err := os.ReadFile(filepath.Join(res.Dir, "goroutines.txt")); err != nil ||
-			!bytes.Contains(stacks, []byte("(*store).Quiet")) {
-			t.Errorf("goroutines: %d bytes, %v; want stacks with (*store).Quiet", len(stacks), err)
+			!bytes.Contains(stacks, []byte("(*store).PendingWork")) {
+			t.Errorf("goroutines: %d bytes, %v; want stacks with (*store).PendingWork", len(stacks), err)
 		}
 		if running, _ := fx.cluster.Running(); running {
 			t.Error("the cluster runs on")

@@ -169,7 +169,7 @@ func TestErrorsNameTheLineAndField(t *testing.T) {
 		{least + "settle: soon\n", `line 4: settle: "soon": want a duration`},
 		{least + "settle: 2h\n", "line 4: settle: "},
 		{least + "settle: '{{.Settings.x}}'\n", "line 4: settle: "},
-		{"name: caf\xe9\n", "save it as UTF-8"},
+		{"name: caf\xe9\n", "save the file as UTF-8"},
 		{strings.Repeat("#", yamlfile.SizeBytesMax+1), "longer"},
 	} {
 		_, err := parseTargetFile("f.yaml", ".", "", []byte(c.text))

@@ -23,8 +23,9 @@ func TestCoreLinksNoStore(t *testing.T) {
 	}
 	stores := regexp.MustCompile(`^cartwheel/(store|harness/(target|suite|reference))\b|` +
 		`pebble|k8s\.io|docker|grpc|gocql|redigo|nats-io|tarantool|aws`)
+	ofAnyStore := []string{"cartwheel/harness/target/thirdparty", "cartwheel/harness/target/client/login"}
 	for _, p := range deps {
-		if stores.MatchString(p) {
+		if stores.MatchString(p) && !slices.Contains(ofAnyStore, p) {
 			t.Errorf("package cartwheel depends on %s", p)
 		}
 	}

@@ -64,7 +64,7 @@ func findByName(word string) ([]Finding, error) {
 		return nil, fmt.Errorf("%s: leave out the version; each finding names its own", word)
 	}
 
-	s, err := target.Named(name)
+	s, err := launch.NamedStore(name)
 	if err != nil {
 		return nil, err
 	}
