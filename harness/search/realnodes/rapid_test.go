@@ -65,6 +65,10 @@ func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
 	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery", "kill=absent")
+	// The planner leaves out a round that has drawn a workload without a control run.
+	p.offer.Workloads = filter(p.offer.Workloads, func(name string) bool {
+		return len(p.workloadsWithoutControl([]string{name})) == 0
+	})
 
 	for range 10 {
 		r, ok := p.nextRapidRound(seed)
