@@ -237,7 +237,7 @@ daemon = "$(CURDIR)/bin/cartwheeld"
 .PHONY: bench-harness
 bench-harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
 	CARTWHEEL_DOCKER=1 go test -count=1 -run '^$$' -bench . -benchtime 3x ./harness/cluster/docker
-	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),6c0b8af) $(ROUNDS)
+	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
 
 .PHONY: bench-sim
 bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS
@@ -246,7 +246,7 @@ bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench-release
 bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),6c0b8af) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one
@@ -291,7 +291,7 @@ bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench
 
 .PHONY: bench-check
 bench-check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),6c0b8af) $(or $(ROUNDS),1) long
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=causal $(bench_check)
