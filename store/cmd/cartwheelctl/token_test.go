@@ -29,7 +29,8 @@ func TestAdminCommandsNeedTheToken(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	at := startClusterWith(t, nil, []grpc.ServerOption{grpc.ChainUnaryInterceptor(transport.RequireAdminToken(token.Admits))})
+	requireToken := grpc.ChainUnaryInterceptor(transport.RequireAdminToken(token.Admits))
+	at := startClusterWith(t, nil, []grpc.ServerOption{requireToken})
 	do := func(args ...string) (string, error) {
 		out, _, err := runCtl(t, append(args, at...)...)
 		return out, err
