@@ -254,8 +254,12 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		{name: "a zip archive", text: "PK\x03\x04\x14\x00\n" + printed, verdict: refused, want: "not text"},
 		{name: "zstd", text: "\x28\xb5\x2f\xfd\n" + printed, verdict: refused, want: "not text"},
 		{
-			name: "carriage returns alone", verdict: refused, want: "carriage returns",
-			text: strings.ReplaceAll(one+"; a comment\n"+read1, "\n", "\r"),
+			name: "a comment before a lone carriage return", verdict: invalid,
+			text: one + "; a comment\r" + formatEDN("2 invoke read nil", "2 ok read 7"),
+		},
+		{
+			name: "a log with mixed line ends", verdict: invalid,
+			text: printed + "1\t:invoke\t:read\tnil\r1\t:ok\t:read\t3\r\n",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -293,6 +297,7 @@ func saveInEncodings(t *testing.T, text string) (names []string) {
 	if !strings.HasPrefix(text, "PK") {
 		files["windows"] = "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n")
 		files["utf-16"] = string(wide)
+		files["mac"] = strings.ReplaceAll(text, "\n", "\r")
 		files["latest/history.edn"] = text
 	}
 

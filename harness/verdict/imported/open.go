@@ -66,7 +66,31 @@ func (f *historyFile) text() (io.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return transform.NewReader(unpacked, unicode.BOMOverride(transform.Nop)), nil
+	decoded := transform.NewReader(unpacked, unicode.BOMOverride(transform.Nop))
+	return newlineReader{bufio.NewReader(decoded)}, nil
+}
+
+// A newlineReader makes each carriage return that stands alone a newline. Otherwise a comment or
+// another line of a log would hide the operations after it.
+type newlineReader struct{ in *bufio.Reader }
+
+func (r newlineReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	for rest := p[:n]; ; rest = rest[1:] {
+		i := bytes.IndexByte(rest, '\r')
+		if i < 0 {
+			return n, err
+		}
+
+		rest = rest[i:]
+		next := rest[1:]
+		if len(next) == 0 {
+			next, _ = r.in.Peek(1) // the decoder returns an error again in the next read
+		}
+		if !bytes.HasPrefix(next, []byte("\n")) {
+			rest[0] = '\n'
+		}
+	}
 }
 
 // close ignores errors, because nothing that was written is needed afterwards.

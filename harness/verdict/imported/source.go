@@ -2,7 +2,6 @@ package imported
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -49,10 +48,8 @@ func (c *Checker) newSource(ctx context.Context, file *historyFile) (source, err
 	case err != nil && !errors.Is(err, io.EOF):
 		return source{}, err
 	case beginsLikeBinary.Match(head):
-		return source{}, errors.New("it is not text: unpack it first, unless it is packed with gzip or bzip2; " +
-			"of a Jepsen test, check history.edn or history.txt")
-	case bytes.ContainsRune(head, '\r') && !bytes.ContainsRune(head, '\n'): // a comment would hide the rest
-		return source{}, errors.New("its lines end with carriage returns alone: convert them to newlines")
+		return source{}, errors.New("it is not text in UTF-8: convert it, or unpack it unless it is packed " +
+			"with gzip or bzip2; of a Jepsen test, check history.edn or history.txt")
 	case !beginsLikeJSON.Match(head), edn.Is(head):
 		return c.newJepsenSource(ctx, file, in, edn.Load)
 	case edn.IsJSON(head):
