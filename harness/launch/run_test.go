@@ -66,7 +66,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 		W: 4, Quorum: "lax", Repair: "later", Rate: -2,
 	})
 	if !errors.Is(err, engine.ErrInvalid) {
-		t.Fatalf("got %v, want ErrConfig", err)
+		t.Fatalf("got %v, want ErrInvalid", err)
 	}
 
 	for _, want := range []string{
@@ -79,18 +79,18 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	}
 
 	if err := check(suite.Config{Nodes: 2}); !errors.Is(err, engine.ErrInvalid) {
-		t.Errorf("got %v for fewer nodes than replicas, want ErrConfig", err)
+		t.Errorf("got %v for fewer nodes than replicas, want ErrInvalid", err)
 	}
 	if err := check(suite.Config{}); err != nil {
 		t.Errorf("got %v for the defaults", err)
 	}
 	if err := check(suite.Config{Nemesis: "pause,pause"}); !errors.Is(err, engine.ErrInvalid) {
-		t.Errorf("got %v for a nemesis named twice, want ErrConfig", err)
+		t.Errorf("got %v for a nemesis named twice, want ErrInvalid", err)
 	}
 
 	for _, list := range []string{"kill=", "none=one", "kill=one+"} {
 		if err := check(suite.Config{Nemesis: list}); !errors.Is(err, engine.ErrInvalid) {
-			t.Errorf("got %v for nemesis %q, want ErrConfig", err, list)
+			t.Errorf("got %v for nemesis %q, want ErrInvalid", err, list)
 		}
 	}
 	if err := check(suite.Config{Image: "store", Overlay: "bug.json"}); !errors.Is(err, engine.ErrInvalid) {
@@ -101,7 +101,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 		err := check(suite.Config{Cluster: cluster, Capture: docker.CaptureAll})
 		if !errors.Is(err, engine.ErrInvalid) ||
 			!strings.Contains(err.Error(), "trace.jsonl") {
-			t.Errorf("got %v for packets of %s, want ErrConfig and what to look at", err, cluster)
+			t.Errorf("got %v for packets of %s, want ErrInvalid and what to look at", err, cluster)
 		}
 	}
 	if err := check(suite.Config{Capture: "tcp port 7000"}); err != nil {
@@ -275,7 +275,7 @@ func TestScheduleIsReplayed(t *testing.T) {
 
 	faults[0].Nodes = []harness.NodeID{"n9"}
 	if err := check(suite.Config{Schedule: scheduleFile(t, faults)}); !errors.Is(err, engine.ErrInvalid) {
-		t.Errorf("got %v for a node that is not there, want ErrConfig", err)
+		t.Errorf("got %v for a node that is not there, want ErrInvalid", err)
 	}
 }
 

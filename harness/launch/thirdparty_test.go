@@ -77,7 +77,7 @@ func newWriteLosingStore() launch.Env {
 	}}}
 }
 
-// isUsageError reports whether err is ErrConfig and contains the given text.
+// isUsageError reports whether err is ErrInvalid and contains the given text.
 func isUsageError(err error, what string) bool {
 	return errors.Is(err, engine.ErrInvalid) && strings.Contains(err.Error(), what)
 }
@@ -277,7 +277,7 @@ read none
 	}
 }
 
-// storeTestRun returns the plan for the knobs, without a schedule, and a folder with the saved
+// storeTestRun returns the plan for the settings, without a schedule, and a folder with the saved
 // test.
 func storeTestRun(t *testing.T, k suite.Config) (p harness.Plan, dir string) {
 	t.Helper()

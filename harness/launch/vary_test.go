@@ -99,7 +99,7 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 		}
 	}
 	if err := check(suite.Config{Workload: "cart+register", Cluster: "sim", R: 1}); !errors.Is(err, engine.ErrInvalid) {
-		t.Errorf("with a quorum for both: %v; want ErrConfig", err)
+		t.Errorf("with a quorum for both: %v; want ErrInvalid", err)
 	}
 }
 

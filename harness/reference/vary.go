@@ -133,7 +133,7 @@ func randomNemesis(r *rand.Rand, k nemesis.Kind) string {
 }
 
 // randomizeStoreOptions randomizes the store's settings from a seed, as FoundationDB does with its
-// knobs. It keeps whatever the workload or the user has set, and never changes the store's
+// settings. It keeps whatever the workload or the user has set, and never changes the store's
 // guarantees. Most limits are far below those of a real cluster, so that short runs reach them.
 func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	r, partitioned := settingsAspect.rand(seed), o.Partitions > 0

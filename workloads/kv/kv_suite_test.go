@@ -35,9 +35,9 @@ var _ = ReportAfterSuite("runs", spec.PrintSummary)
 
 // A trial is a run whose outcome is known.
 type trial struct {
-	says  string // the expected outcome, for the spec's title
-	finds string // the expected kind of anomaly; empty if the run must be valid
-	knobs suite.Config
+	says   string // the expected outcome, for the spec's title
+	finds  string // the expected kind of anomaly; empty if the run must be valid
+	config suite.Config
 }
 
 // allTrials returns this package's trials, plus one for each finding in the built-in target files.
@@ -125,11 +125,11 @@ func selectedTrials(names string) (some []trial, err error) {
 // selectedBy reports whether an element of STORES selects the trial. That can be its store without
 // a version, its suite name, or "quick".
 func (t trial) selectedBy(word string) bool {
-	store, _, _ := strings.Cut(t.knobs.Target, ":")
+	store, _, _ := strings.Cut(t.config.Target, ":")
 	if store == ownEtcd {
 		store = "etcd"
 	}
-	return word == store || word == t.knobs.Suite || word == "quick" && slices.Contains(quickTrials, t.knobs.Suite)
+	return word == store || word == t.config.Suite || word == "quick" && slices.Contains(quickTrials, t.config.Suite)
 }
 
 var _ = Describe("third-party stores", Label("stores"), func() {
@@ -140,13 +140,13 @@ var _ = Describe("third-party stores", Label("stores"), func() {
 	for _, t := range some {
 		It("finds that "+t.says, limit, func(ctx SpecContext) {
 			if t.finds == "" {
-				res := spec.Run(ctx, os.LookupEnv, t.knobs)
+				res := spec.Run(ctx, os.LookupEnv, t.config)
 				Expect(res.Verdict).To(Equal(harness.Valid), spec.Describe(res))
 				return
 			}
-			t.knobs.Control = true
+			t.config.Control = true
 			spec.RecordExpectedAnomaly(t.finds)
-			res := spec.Run(ctx, os.LookupEnv, t.knobs)
+			res := spec.Run(ctx, os.LookupEnv, t.config)
 			Expect(anomalyKinds(res)).To(ContainElement(t.finds), spec.Describe(res))
 		})
 	}

@@ -23,11 +23,12 @@ import (
 
 // Options holds the options of [Run].
 type Options struct {
-	Path       string // the run's folder
-	Cluster    string // where to run it; default: the original cluster
-	Image      string // replaces the store's container image
-	Overlay    string // file for "go build -overlay"
-	launch.Env        // its Journal is not used
+	launch.Env // its Journal is not used
+
+	Path    string // the run's folder
+	Cluster string // where to run it; default: the original cluster
+	Image   string // replaces the store's container image
+	Overlay string // file for "go build -overlay"
 }
 
 // Result is the result of [Run].
@@ -53,7 +54,7 @@ const historyFileName = "history.jsonl"
 // Run repeats a stored run with the same test, seed and faults. The faults are read from its
 // schedule.json, which may have been edited. In simulation the history must be identical byte for
 // byte, unless the schedule was edited or the stored run did not finish. An error means that the
-// run could not be repeated; it is engine.ErrInvalid if there is nothing to repeat.
+// run could not be repeated; it is [engine.ErrInvalid] if there is nothing to repeat.
 func Run(ctx context.Context, r Options) (Result, error) {
 	dir, err := filepath.EvalSymlinks(r.Path) // the new run may repoint "latest"
 	if err != nil {

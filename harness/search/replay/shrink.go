@@ -55,7 +55,7 @@ type ShrinkResult struct {
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
 // as a new run. It works in simulation (a sim-grpc run stays in that tier). A run that no
 // simulation can repeat uses its original cluster, with fewer faults and a shorter load.
-// [shrink.ErrNotShown] means that the anomaly did not reproduce; engine.ErrInvalid, that there is
+// [shrink.ErrNotShown] means that the anomaly did not reproduce; [engine.ErrInvalid], that there is
 // nothing to shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s ShrinkOptions) (ShrinkResult, error) {
 	stored, h, err := s.recheckStoredRun(ctx)
