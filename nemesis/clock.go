@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -25,7 +26,8 @@ type Clock struct {
 
 	faultSerializer
 	registryHolder
-	layout harness.Layout // set by Check
+	layout      harness.Layout // set by Check
+	isSkewShown bool           // a clock has shown the offset of the active fault
 }
 
 // clockTolerance is the allowed error of a clock measurement, which takes time itself.
@@ -114,7 +116,21 @@ func (k *Clock) Inject(
 	if len(errs) < len(f.Nodes) {
 		e.Injected = now()
 	}
+	k.isSkewShown = len(errs) == 0 && !harness.Simulated(c.World()) && k.verifyJump(ctx, e, cl, f)
 	return *e.Evidence, errors.Join(errs...)
+}
+
+// verifyJump verifies a constant offset on the nodes that run, because another fault may stop them
+// until this one is healed. It reports whether it has read a clock.
+func (k *Clock) verifyJump(ctx context.Context, e evidenceRecorder, cl harness.ClockSkewer, f harness.Fault) bool {
+	offset := f.Skew.Offset
+	if *f.Skew != (harness.Skew{Offset: offset}) || offset.Abs() <= 2*clockTolerance {
+		return false
+	}
+
+	isStopped := func(n harness.NodeID) bool { return !k.registry().isRunning(n) }
+	f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), isStopped)
+	return k.verifyOffsets(ctx, e, cl, phaseDuring, f, func() (want, most time.Duration) { return offset, offset }) > 0
 }
 
 // Heal verifies that the clocks are off by the expected amount (a strobing clock must be seen both
@@ -137,7 +153,7 @@ func (k *Clock) Heal(
 	}
 	defer k.endFault()
 
-	if e.Injected > 0 {
+	if e.Injected > 0 && (!k.isSkewShown || slices.ContainsFunc(f.Nodes, reg.isRunning)) {
 		reg.awaitAnyNode(ctx, f.Nodes, reg.isRunning) // stopped nodes cannot report their time
 		k.verifyActive(ctx, pr, cl, f)
 	}
