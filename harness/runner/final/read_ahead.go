@@ -10,9 +10,10 @@ import (
 	"cartwheel/internal/panics"
 )
 
-// readAheadKeys is how many keys are read concurrently before their lines are written. A round with
-// fewer keys than this reads them one at a time.
-const readAheadKeys = 256
+// readAheadKeys is how many keys are read concurrently before their lines are written. Fewer than
+// readAheadKeysMin keys are read one at a time. For more, that would take minutes on a busy machine,
+// where each request first waits for a processor.
+const readAheadKeys, readAheadKeysMin = 256, 16
 
 type keyOnNode struct {
 	key  string

@@ -78,7 +78,7 @@ func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []s
 		f.rand.Shuffle(len(chunk), func(i, j int) { chunk[i], chunk[j] = chunk[j], chunk[i] })
 
 		f.prefetched = nil
-		if len(keys) >= readAheadKeys {
+		if len(keys) >= readAheadKeysMin {
 			f.readAhead(ctx, chunk)
 		}
 
@@ -158,6 +158,9 @@ func (f *keyReader) triggerReadRepair(ctx context.Context, keys []string) error 
 // collectAllAnswers repeats the reads of unconverged keys until they bring no new answer. A write
 // is then reported as lost only if no read shows it, and not because all reads of the round
 // happened to reach a stale replica. It returns the keys that had a new answer.
+//
+// Some stores bring new answers for ever. In a store that must converge, these only add detail to a
+// violation, so they prolong the reads by at most half of the time to settle.
 func (f *keyReader) collectAllAnswers(ctx context.Context, keys []string) (changed []string, err error) {
 	// A checker of the whole history, such as a user's, may look only at each node's last answer.
 	if len(keys) == 0 || !f.opts.Workload.UnconvergedPerKey {
@@ -174,8 +177,12 @@ func (f *keyReader) collectAllAnswers(ctx context.Context, keys []string) (chang
 	}
 
 	reads := agreeingReadsFor(keys)
-	end := f.passesFor(reads)
+	end, deadline := f.passesFor(reads), f.Now()+f.opts.ConvergeLimit/2
 	for pass := 1; pass < min(end, f.passesFor(agreeingReadsMax)); pass++ {
+		if pass >= f.passesFor(reads) && f.Now() > deadline && !f.opts.neverRepairs() {
+			break
+		}
+
 		more, err := f.repeatReads(ctx, keys)
 		if err != nil {
 			return nil, err
