@@ -22,6 +22,8 @@ type GenContext struct {
 	All  []int      // the current process of each thread: thread i runs All[i]
 	Rand *rand.Rand // owned by the caller of Next
 	Only []int      // threads that this generator may use, ascending; nil: all
+	// in an episode: the index of the current round in [Setup.Rounds]
+	Round int
 }
 
 // Thread returns the thread that runs a process.

@@ -22,6 +22,8 @@ type Plan struct {
 	Write    WriteOptions `json:"write"`
 	Store    StoreOptions `json:"store,omitzero"`
 	Schedule []Fault      `json:"schedule"`
+	// the name of the episode whose steps the run takes; the times of Schedule then give only their order
+	Episode string `json:"episode,omitempty"`
 	// faults of the nemesis that this cluster or target does not support
 	Skipped []Skip `json:"skipped,omitempty"`
 	Terms   Terms  `json:"terms,omitzero"` // the guarantees of a third-party store
@@ -31,7 +33,7 @@ type Plan struct {
 	// to find a violation
 	Control bool   `json:"control,omitempty"`
 	Repeat  string `json:"repeat"` // the command that repeats the run
-	// the sentence of the spec that has started the run
+	// the sentence of the spec that has started the run, or of its episode
 	Title string `json:"title,omitempty"`
 	// the only kinds of anomaly that are expected in a control run; empty: any kind
 	Expected []string `json:"expected,omitempty"`

@@ -18,6 +18,9 @@ type Workload struct {
 	// from what the thread reads in the new run. It skips steps that make no sense without the
 	// steps that were removed. Optional: without it a run cannot be shrunk.
 	Replay func(Setup, []Step) Generator
+	// RoundsGenerator takes the place of Generator in an episode. It is done at the end of each round,
+	// and is asked again in the next. Optional: without it the workload has no episodes.
+	RoundsGenerator func(Setup) Generator
 	// Invoke does one operation and returns its completion. It is called concurrently for
 	// different processes. ctx ends at the operation's deadline. Usually it is [Workload.Perform].
 	Invoke   func(ctx context.Context, c Client, op Op) Op
@@ -70,5 +73,13 @@ type Setup struct {
 	// operations a second of all threads together; 0: the workload's default
 	Rate float64
 	// for random choices that do not use GenContext.Rand, such as gaps between operations
-	Seed uint64
+	Seed   uint64
+	Rounds []Round // of an episode
+}
+
+// A Round is the requests between two steps of an episode.
+type Round struct {
+	Share       int           // of the episode's requests, relative to the shares of its other rounds
+	Limit       time.Duration // after which no further request begins
+	MostlyReads bool
 }

@@ -66,6 +66,14 @@ func toleratedDiskLosses(c ThirdPartyDisks) (names []string) {
 	return names
 }
 
+// DiskFaultOn returns a named disk fault as [Disk.Plan] would plan it for a cluster.
+func DiskFaultOn(c harness.Cluster, name string, d harness.DiskFault) harness.DiskFault {
+	if thirdParty, ok := c.(ThirdPartyDisks); ok {
+		d.Stays, d.Tolerated = d.HarmsFile(), slices.Contains(toleratedDiskLosses(thirdParty), name)
+	}
+	return d
+}
+
 // confinePermanentDamage moves all file damage to the same count nodes, and makes it permanent.
 func confinePermanentDamage(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
 	var minority []harness.NodeID

@@ -20,6 +20,7 @@ import (
 	"cartwheel/internal/secret"
 	"cartwheel/internal/storeerror"
 	"cartwheel/nemesis/crashpoint"
+	"cartwheel/nemesis/episode"
 )
 
 // Env holds the parts of a run that cannot be serialized in a [Test]. Only Store is required.
@@ -83,8 +84,13 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	}
 
 	workloads := []string{cmp.Or(t.Workload, info.Workload)} // the first that the store supports is used
-	if t.Scripted && t.Workload == "" {
+	if (t.Scripted || t.Episode != "") && t.Workload == "" {
 		workloads = info.ScriptWorkloads
+	}
+
+	steps, episodeErr := t.useEpisode(env.Faults != nil)
+	if steps != nil {
+		chosenTime = t.Time
 	}
 
 	t = t.WithDefaults(info)
@@ -109,6 +115,10 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		}
 	}
 
+	if steps != nil && workloadErr == nil {
+		workloadErr = adaptToEpisode(&w, episode.DataNodes(nodes, info.Layout), info)
+	}
+
 	faults, pace := env.Faults, w.Terms.TimeLimits
 	events := info.CrashRules.Events
 	if env.ExternalCluster != nil { // their logs cannot be followed
@@ -131,7 +141,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	case faults != nil:
 	case t.Schedule != "":
 		faults, t.Nemesis, scheduleErr = t.readSchedule(nodes)
-	default:
+	case steps == nil:
 		t.Nemesis = t.nemesesWithUpgrade()
 		t.Time, scheduleErr = extendedLoadTime(t, chosenTime != 0, info.Name, pace.Notice)
 		t.Time = max(t.Time, least)
@@ -139,7 +149,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 
 	nemesis, nemesisErr := t.buildNemesis(w.Terms, events, env.CrashPoints)
 	observed, rulesErr := t.monitorOptions(info)
-	if err := errors.Join(workloadErr, nemesisErr, validationErr, scheduleErr, rulesErr); err != nil {
+	if err := errors.Join(workloadErr, episodeErr, nemesisErr, validationErr, scheduleErr, rulesErr); err != nil {
 		return nil, err
 	}
 	if err := checkFaultRoles(env.Store, w.Terms, t.Nemesis, faults, len(nodes)); err != nil {
@@ -180,6 +190,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Workload:      w,
 		Nemesis:       nemesis,
 		Schedule:      faults,
+		Episode:       steps,
 		Concurrency:   t.Concurrency,
 		Time:          t.Time,
 		Rate:          t.Rate,

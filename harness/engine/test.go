@@ -56,6 +56,7 @@ type Test struct {
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
 	Overlap  string `json:"overlap,omitempty"`  // see [OverlapRandom]
 	Schedule string `json:"schedule,omitempty"` // file of faults to replay
+	Episode  string `json:"episode,omitempty"`  // see package episode
 	// the mean length of a fault, and of the time from the store's recovery to the next fault
 	FaultTime time.Duration `json:"fault_time,omitempty"`
 	GapTime   time.Duration `json:"gap_time,omitempty"`

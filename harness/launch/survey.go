@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/episode"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/together"
 )
@@ -33,6 +34,11 @@ type Offer struct {
 	Skipped   []string // the kinds of faults that are impossible here, each with the reason
 	// The names of those kinds, and of the workloads that the client or the model rules out.
 	UnsupportedFaults, UnsupportedWorkloads []string
+
+	// EpisodeWorkloads are the store's workloads that have episodes, the one with most functions first.
+	// DataNodes counts the nodes among which an episode chooses.
+	EpisodeWorkloads []string
+	DataNodes        int
 
 	// Traits says how the workloads can be varied, by name.
 	Traits map[string]Traits
@@ -78,7 +84,7 @@ type FaultChoice struct {
 // compose file as a trial. The workload "all" stands for every supported one. The test's nemeses
 // limit the faults. Naming an unsupported workload or fault is an error.
 func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error) {
-	j.Results = ""
+	j.Results, j.Episode = "", ""
 	o.Traits = make(map[string]Traits)
 	if o.Workloads, err = j.supportedWorkloads(ctx, workloads, o.Traits); err != nil {
 		return o, err
@@ -119,6 +125,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.TimeLimits.Notice
 	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
+	o.EpisodeWorkloads, o.DataNodes = p.Env.Store.Info().ScriptWorkloads, len(episode.DataNodes(p.Nodes, p.Layout))
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
 	o.CanAlternateFaults, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
 

@@ -105,7 +105,8 @@ func Workload(name string) (harness.Workload, error) {
 
 func findSingleWorkload(name string) (harness.Workload, error) {
 	base, words, hasOptions := strings.Cut(name, optionSeparator)
-	all := append(Workloads(), addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload())...)
+	all := append(Workloads(),
+		addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload(), readRepairWorkload())...)
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",

@@ -71,9 +71,14 @@ func WritePlan(w io.Writer, p harness.Plan) error {
 		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p.Backend),
 		FormatCount(len(p.Nodes), "node", "nodes"),
 		FormatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
-	for _, f := range p.Schedule {
-		t.line("  %-4s %-26s %-16s %s",
-			f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
+
+	if p.Episode != "" { // its nodes and its times are known only once it runs
+		t.line("  %s", p.Title)
+	} else {
+		for _, f := range p.Schedule {
+			t.line("  %-4s %-26s %-16s %s",
+				f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
+		}
 	}
 
 	if len(p.Schedule) == 0 {

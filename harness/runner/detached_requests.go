@@ -32,7 +32,7 @@ type detachedRequests struct {
 }
 
 // detachSlowRequests frees the threads whose requests are slow. The caller has found no free
-// thread. It returns when to look again.
+// thread that it could use. It returns when to look again.
 func (s *scheduler) detachSlowRequests(now time.Duration) (next time.Duration) {
 	if !s.opts.Workload.KeepsRate {
 		return now + time.Hour

@@ -86,27 +86,37 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	}
 
 	r.delayHealForOverlap(ctx, f)
-	stage.advanceTo(faultHealing)
+	var restarting []harness.NodeID
 	if restart != nil {
 		defer r.throttleOnLongRecovery(delay)()
+		restarting = nodesToAwait(f, nil)
 	}
 
-	r.runAndRecordFaultAction(f, timeline.Heal, &evidence, func() error {
+	r.healAndAwaitNodes(ctx, f, &evidence, stage, delay, restarting)
+	if restart != nil {
+		restart.healed.Store(true)
+		r.awaitClientOpsSucceed(ctx, over)
+	}
+}
+
+// healAndAwaitNodes heals and records a fault. The heal ends when the restarting nodes serve.
+func (r *loadPhase) healAndAwaitNodes(
+	ctx context.Context, f harness.Fault, evidence *harness.Evidence, stage *faultStage, delay time.Duration,
+	restarting []harness.NodeID,
+) {
+	stage.advanceTo(faultHealing)
+	r.runAndRecordFaultAction(f, timeline.Heal, evidence, func() error {
 		defer r.rereads.trackFaultAction(f, timeline.Heal, r.now)()
-		err := r.healFault(ctx, f, &evidence, delay)
+		err := r.healFault(ctx, f, evidence, delay)
 		stage.advanceTo(faultRecovering)
-		if err == nil && restart != nil && restartsNodes(f) {
-			r.awaitRestartedNodes(ctx, f, &evidence)
+		if err == nil && len(restarting) > 0 {
+			r.awaitRestartedNodes(ctx, f, evidence, restarting)
 		}
 		return err
 	})
 
 	stage.advanceTo(faultOver)
-	r.reportHealAndResample(f, evidence)
-	if restart != nil {
-		restart.healed.Store(true)
-		r.awaitClientOpsSucceed(ctx, over)
-	}
+	r.reportHealAndResample(f, *evidence)
 }
 
 // injectFault injects and records a fault. It completes f with the links and the point that the
@@ -230,7 +240,11 @@ func (r *loadPhase) recordActualSchedule(ctx context.Context) error {
 	if !changed {
 		return nil
 	}
+	return r.replaceSchedule(faults)
+}
 
+// replaceSchedule changes the plan and its file. No other goroutine may read the plan meanwhile.
+func (r *loadPhase) replaceSchedule(faults []harness.Fault) error {
 	r.recording.Plan.Schedule = faults
 	if r.recording.Dir == "" {
 		return nil

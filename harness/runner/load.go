@@ -44,6 +44,10 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	r := &loadPhase{runState: shared, faultsOver: make(chan struct{})}
 	r.endFaults = sync.OnceFunc(func() { close(r.faultsOver) })
 	r.lastReadTimedOut = make(map[harness.NodeID]int)
+	if err := r.chooseEpisodeNodes(ctx); err != nil {
+		return r.loadSummary, err
+	}
+
 	r.resetEpoch()
 	if r.opts.Script != nil {
 		return r.runScript(ctx)
@@ -70,7 +74,7 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	var gen harness.Generator
 	if err := panics.Catch(func() error {
-		gen = r.opts.Workload.Generator(r.workloadSetup())
+		gen = r.opts.generator()(r.workloadSetup())
 		return nil
 	}); err != nil {
 		return fmt.Errorf("make generator: %w", err)
@@ -105,11 +109,16 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	stopFollowing := r.endLoadOnRequest(ctx)
 	stopSampling := r.startCopySampling(ctx)
 	var faults sync.WaitGroup
-	for i, f := range r.recording.Plan.Schedule {
-		faults.Go(func() { r.runFault(ctx, i, f, r.faultsOver) })
+	if r.opts.Episode != nil {
+		s.runEpisode(ctx)
+	} else {
+		for i, f := range r.recording.Plan.Schedule {
+			faults.Go(func() { r.runFault(ctx, i, f, r.faultsOver) })
+		}
+		s.runOperations(ctx)
 	}
 
-	err := s.runOperations(ctx)
+	err := s.finishOperations(ctx)
 	stopFollowing()
 	r.endFaults()
 	faults.Wait()
@@ -160,10 +169,14 @@ func (r *loadPhase) endLoadEarly(kind harness.DoubtKind, cause string) {
 }
 
 func (r *loadPhase) workloadSetup() harness.Setup {
-	return harness.Setup{
+	s := harness.Setup{
 		Nodes: r.initialClientNodes(), Concurrency: r.opts.Concurrency,
 		Time: r.opts.Time, Rate: r.opts.Rate, Seed: RandomStream(r.opts.Seed, "setup").Uint64(),
 	}
+	if r.opts.Episode != nil {
+		s.Rounds = r.opts.Episode.Rounds()
+	}
+	return s
 }
 
 // noteLastReadTimeout records whether the latest read of the load through a node has timed out.

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner/monitor"
+	"cartwheel/nemesis/episode"
 )
 
 // ErrRefused marks a run that was refused before anything started, because options are wrong or
@@ -97,6 +98,9 @@ type Options struct {
 
 	// Script sends the requests and injects the faults, within Time; optional.
 	Script Script
+	// Episode says when the faults begin and end, and when the workload's RoundsGenerator sends its
+	// requests; optional.
+	Episode *episode.Episode
 
 	// Series makes the run one of several on the same nodes; optional.
 	Series *Series
@@ -224,6 +228,14 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
+// generator returns the function that makes the run's generator.
+func (o Options) generator() func(harness.Setup) harness.Generator {
+	if o.Episode != nil {
+		return o.Workload.RoundsGenerator
+	}
+	return o.Workload.Generator
+}
+
 // validate returns all problems at once.
 func (o Options) validate() error {
 	var errs []error
@@ -235,7 +247,7 @@ func (o Options) validate() error {
 
 	require(o.Cluster != nil, "no cluster")
 	require(o.Target != nil, "no target")
-	require(o.Workload.Generator != nil || o.Script != nil, "workload %q has no generator", o.Workload.Name)
+	require(o.generator() != nil || o.Script != nil, "workload %q has no generator", o.Workload.Name)
 	require(o.Workload.Invoke != nil, "workload %q has no invoke", o.Workload.Name)
 	require(o.Concurrency > 0, "concurrency %d is not positive", o.Concurrency)
 	require(o.Time > 0, "time %v is not positive", o.Time)

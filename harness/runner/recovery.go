@@ -75,6 +75,24 @@ func restartsNodes(f harness.Fault) bool {
 	return f.EndsProcesses() || f.Disk != nil && f.Disk.Fails()
 }
 
+// stopsNode reports whether a node does not run while a fault is active.
+func stopsNode(f harness.Fault, n harness.NodeID) bool {
+	return slices.Contains(f.Nodes, n) && f.Does(harness.KillsNodes|harness.FreezesNodes)
+}
+
+// nodesToAwait returns the nodes that the heal of a fault restarts. It leaves out those that a fault
+// among the active ones stops or may end, because only the heal of that fault can bring them back.
+func nodesToAwait(f harness.Fault, active []harness.Fault) []harness.NodeID {
+	if !restartsNodes(f) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
+		return slices.ContainsFunc(active, func(other harness.Fault) bool {
+			return other.ID != f.ID && (stopsNode(other, n) || other.FailsDiskIO() && slices.Contains(other.Nodes, n))
+		})
+	})
+}
+
 // noteClientCompletion notes a client's completed operation.
 func (s *recoveryTracker) noteClientCompletion(op harness.Op) {
 	if op.Kind != harness.OK {
@@ -200,10 +218,12 @@ const (
 // awaitRestartedNodes waits until the nodes of a kill serve again, and records that as the heal
 // time. A node that stays down does not invalidate the fault; the history and the final reads show
 // it.
-func (r *loadPhase) awaitRestartedNodes(ctx context.Context, f harness.Fault, e *harness.Evidence) {
-	probes := make([]harness.Probe, len(f.Nodes))
+func (r *loadPhase) awaitRestartedNodes(
+	ctx context.Context, f harness.Fault, e *harness.Evidence, nodes []harness.NodeID,
+) {
+	probes := make([]harness.Probe, len(nodes))
 	var waiting sync.WaitGroup
-	for i, n := range f.Nodes {
+	for i, n := range nodes {
 		waiting.Go(func() {
 			err := r.awaitRestartedNode(ctx, n)
 			if err == nil {

@@ -154,6 +154,12 @@ func buildPlan(o Options) harness.Plan {
 		Title:       o.Title,
 		Expected:    o.Expected,
 	}
+	if e := o.Episode; e != nil {
+		p.Episode, p.Title = e.Name, cmp.Or(p.Title, e.Sentence)
+		if p.Schedule == nil {
+			p.Schedule = e.Schedule(o.Cluster, o.Seed, nil)
+		}
+	}
 	if o.Nemesis != nil {
 		p.Nemesis = o.Nemesis.Name()
 		if s, ok := o.Nemesis.(harness.Skipper); ok {

@@ -30,9 +30,18 @@ type scheduler struct {
 	workers        sync.WaitGroup
 	err            error // the first error, which ends the load
 
+	round *requestRound // nil unless the run is an episode
+
 	detachedRequests
 	homeNodes []harness.NodeID     // the nodes that clients use
 	roster    harness.MemberLister // nil if the membership is fixed
+}
+
+// A requestRound is the current round of an episode.
+type requestRound struct {
+	number  int
+	end     time.Duration
+	threads []int // whose nodes run
 }
 
 // A workerRequest is a worker with its operation.
@@ -86,14 +95,17 @@ func (s *scheduler) setBackoff(th *clientThread, op harness.Op) {
 }
 
 // runOperations starts operations until the time is up, the generator is done, ctx ends or
-// something fails. Then it waits for the operations in flight.
-func (s *scheduler) runOperations(ctx context.Context) error {
+// something fails.
+func (s *scheduler) runOperations(ctx context.Context) {
 	for s.err == nil && ctx.Err() == nil && s.now() < s.loadEnd() {
 		if done := s.startNextOp(ctx); done {
 			break
 		}
 	}
+}
 
+// finishOperations waits for the operations in flight, and returns the first error of the load.
+func (s *scheduler) finishOperations(ctx context.Context) error {
 	hurried := false
 	for s.hasOpsInFlight() {
 		// The calls were canceled, so wait for only the grace period.
@@ -115,8 +127,12 @@ func (s *scheduler) runOperations(ctx context.Context) error {
 
 // loadEnd returns when the load ends. The load is extended by the time that restarts take, and
 // until all started faults have been active long enough. While the end is not yet known, it returns
-// the time of the next check.
+// the time of the next check. In an episode it returns the end of the round.
 func (s *scheduler) loadEnd() time.Duration {
+	if s.round != nil {
+		return s.round.end
+	}
+
 	now := s.now()
 	delay, final := s.recoveries.scheduleDelay()
 	planned := s.opts.Time + delay
@@ -178,6 +194,8 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 		until := s.loadEnd()
 		if d.At > now {
 			until = min(until, d.At)
+		} else if s.round != nil { // the remaining requests may be for a node whose clients all hang
+			until = min(until, s.detachSlowRequests(now))
 		}
 		s.awaitResult(ctx, min(until, s.nextAbandonTime(), s.nextBackoffEnd(now)))
 	case d.At > now:
@@ -192,9 +210,14 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 
 func (s *scheduler) generatorContext(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
+	if s.round != nil {
+		c.Round, c.Only = s.round.number, s.round.threads
+	}
+
 	for t, th := range s.threads {
 		c.All[t] = th.process
-		if th.op == nil && !th.worker.startingClient && now >= th.backoffUntil {
+		isAllowed := c.Only == nil || slices.Contains(c.Only, t)
+		if isAllowed && th.op == nil && !th.worker.startingClient && now >= th.backoffUntil {
 			c.Free = append(c.Free, th.process)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -221,12 +220,9 @@ func (d *Driver) recordPlan() error {
 	}
 
 	rec := d.load.recording
-	rec.Plan.Schedule, rec.Plan.Nemesis = faultsOrEmpty(d.faults), cmp.Or(strings.Join(kinds, ","), "none")
+	rec.Plan.Nemesis = cmp.Or(strings.Join(kinds, ","), "none")
 	rec.Plan.Time, rec.Plan.Concurrency = d.load.now(), max(1, d.processes)
-	if rec.Dir == "" {
-		return nil
-	}
-	return saveJSON(filepath.Join(rec.Dir, scheduleFile), rec.Plan.Schedule)
+	return d.load.replaceSchedule(faultsOrEmpty(d.faults))
 }
 
 func (d *Driver) recordOutcome() {

@@ -133,8 +133,8 @@ func (d *Driver) heal(i int, f harness.Fault, e *harness.Evidence) {
 	r, stop := d.load, d.load.now()
 	d.runFaultAction(f, timeline.Heal, e, func() error {
 		err := r.healFault(d.ctx, f, e, 0)
-		if err == nil && restartsNodes(f) {
-			r.awaitRestartedNodes(d.ctx, f, e)
+		if restarting := nodesToAwait(f, d.ActiveFaults()); err == nil && len(restarting) > 0 {
+			r.awaitRestartedNodes(d.ctx, f, e, restarting)
 		}
 		return err
 	})

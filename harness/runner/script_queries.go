@@ -23,10 +23,7 @@ func (d *Driver) Nodes() []harness.NodeID {
 // Find returns the nodes that have a role now.
 func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
 	o := d.load.opts
-	finder, ok := o.Target.(harness.RoleFinder)
-	if named, limited := o.Target.(optional.RoleLister); limited {
-		ok = ok && slices.Contains(named.Roles(), role.Name)
-	}
+	finder, ok := finderOfRole(o.Target, role.Name)
 	if !ok {
 		return nil, d.Abortf("%s has no role %q", o.Target.Name(), role.Name)
 	}
@@ -34,6 +31,15 @@ func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
 	ctx, cancel := context.WithTimeout(d.ctx, leaderQueryTimeout)
 	defer cancel()
 	return finder.Find(ctx, o.Cluster, role)
+}
+
+// finderOfRole returns the target as a finder of roles, if it knows the role with a name.
+func finderOfRole(t harness.Target, name string) (harness.RoleFinder, bool) {
+	finder, ok := t.(harness.RoleFinder)
+	if named, limited := t.(optional.RoleLister); limited {
+		ok = ok && slices.Contains(named.Roles(), name)
+	}
+	return finder, ok
 }
 
 // View returns what a node knows of the store's members.

@@ -147,6 +147,9 @@ func (r watchdog) maxOperationGap() time.Duration {
 	if r.opts.Script != nil { // it may sleep
 		return r.opts.Time
 	}
+	if r.opts.Episode != nil { // it waits until the store has detected a fault
+		return 2 * r.opts.Workload.Terms.TimeLimits.Notice
+	}
 	if r.opts.Rate == 0 {
 		return 0
 	}

@@ -17,7 +17,7 @@ import (
 // RandomLoadFlags shape the random operations and faults that a script replaces.
 var RandomLoadFlags = []string{
 	"concurrency", "rate", "writes", "keys", "unusual-keys", "schedule", "gaps", "overlap", "fault-time", "gap-time",
-	"faults-until", "ops-until", "upgrade-from",
+	"faults-until", "ops-until", "upgrade-from", "episode",
 }
 
 // Workloads are those whose checkers understand the plain values of a script.

@@ -15,7 +15,11 @@ var registerWorkload = workloads.Definition{
 	Name:     "register",
 	DataName: "registers",
 	Doc:      "every key is one value, which several clients write and read",
-	For:      func(t harness.Terms) (workloads.Parts, error) { return registerParts(t, kindRegister) },
+	For: func(t harness.Terms) (workloads.Parts, error) {
+		p, err := registerParts(t, kindRegister)
+		p.RoundsGenerator = roundsGeneratorWith(t)
+		return p, err
+	},
 }
 
 var uniqueWorkload = workloads.Definition{

@@ -41,6 +41,7 @@ func deleteParts(t harness.Terms) (p workloads.Parts, err error) {
 	}
 
 	p.Generator, p.Events = deleteGeneratorFor(t), property.RequiredDeleteEvents()
+	p.RoundsGenerator = roundsGeneratorWith(t, harness.Delete)
 	p.Adjustable = []string{harness.AdjustValueSize}
 	if t.TimeLimits.Tombstones > 0 {
 		p.KeyIdleTime = t.TimeLimits.Tombstones + longPauseJitterMax

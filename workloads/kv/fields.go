@@ -46,7 +46,7 @@ func fieldsParts(t harness.Terms) (p workloads.Parts, err error) {
 	if p, err = deleteParts(t); err != nil {
 		return p, err
 	}
-	p.KeyIdleTime = 0
+	p.KeyIdleTime, p.RoundsGenerator = 0, nil
 
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.

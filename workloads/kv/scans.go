@@ -33,6 +33,7 @@ func scanParts(t harness.Terms) (p workloads.Parts, err error) {
 	}
 	listings, err := property.ListingsChecker(t)
 	p.Checkers = append(p.Checkers, listings)
+	p.RoundsGenerator = roundsGeneratorWith(t, harness.Delete, harness.Scan)
 	p.Generator = func(s harness.Setup) harness.Generator {
 		writes := newDeleteGenerator(t, s, func(n int) string { return listableKeyName("p", n) })
 		return generator.Stagger(cmp.Or(s.Rate, 2*keyPerWriteRate), s.Seed, newScanGenerator(writes, "p", scanOneIn))

@@ -46,6 +46,12 @@ var Table = []Option{
 			"new one, printed first)",
 	},
 	{
+		Name: "episode", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Episode },
+		Usage: "run one short sequence of faults, such as partition.returns, in place of random faults; " +
+			"a hunt also takes all, and then runs only episodes",
+	},
+	{
 		Name: "gaps", Group: LoadGroup, In: All, Default: schedule.GapsUniform,
 		Field: func(t *engine.Test) any { return &t.Gaps },
 		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),

@@ -36,6 +36,9 @@ func SetDependentDefaults(f *pflag.FlagSet, j *launch.Job) {
 	if !f.Changed("time") {
 		j.Time = 0 // a store that notices faults late gets a longer run
 	}
+	if j.Episode != "" && !f.Changed("nemesis") {
+		j.Nemesis = "" // an episode has its own faults
+	}
 	if !f.Changed("seed") {
 		j.Seed = seed.New()
 	}

@@ -102,12 +102,17 @@ func (r *phase) readUntilConverged(ctx context.Context, reader harness.ReplicaRe
 
 // mayRegress reports whether converged keys may still change. An eventually consistent store may
 // deliver writes late after a fault, and without [harness.Quiescer] we cannot tell when it has
-// finished. The result is false for write-once keys in a series, because later runs read a sample
-// of these keys again anyway.
+// finished. A series saves the wait in two cases. Later runs read a sample of its write-once keys
+// again anyway. And its episodes leave late changes to the other runs, unless the store collects
+// tombstones within the time to settle, so that deleted keys may return.
 func (f *keyReader) mayRegress() bool {
+	tombstones := f.opts.Workload.Terms.TimeLimits.Tombstones
+	outlastsTombstones := 0 < tombstones && tombstones < f.opts.ConvergeLimit
+	savesWait := f.opts.Earlier != nil && (f.opts.Workload.WriteOnce || f.opts.Plan.Episode != "" && !outlastsTombstones)
+
 	_, asked := f.opts.Target.(harness.Quiescer)
 	return !asked && f.opts.Observed && f.opts.Workload.UnconvergedKeys != nil &&
-		len(f.opts.Plan.Schedule) > 0 && (!f.opts.Workload.WriteOnce || f.opts.Earlier == nil)
+		len(f.opts.Plan.Schedule) > 0 && !savesWait
 }
 
 // watchUntilDeadline samples the converged keys until the deadline, and then reads them all again.
@@ -188,7 +193,7 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 			f.recordUnreadKeys(len(keys) - i)
 			return slices.Clone(keys), nil
 		}
-		if i%readAheadKeys == 0 && len(keys) >= readAheadKeys {
+		if i%readAheadKeys == 0 && len(keys) >= readAheadKeysMin {
 			f.readAhead(ctx, keys[i:min(i+readAheadKeys, len(keys))])
 		}
 		replicasAgree, err := f.readAndCompareReplicas(ctx, key)
