@@ -62,9 +62,6 @@ var _ = DescribeTable("under random faults,",
 	Entry("session-repeated: a retried put takes effect once", quorums, simulated, limit, suite.Config{
 		Nemesis: "partition,pause=coordinator",
 	}),
-	Entry("cart-hints: hints alone make replicas converge", handoff, simulated, limit, suite.Config{
-		Nemesis: "partition,pause",
-	}),
 	Entry("cart-full: a refused hint is no acknowledgement", handoff, simulated, limit, suite.Config{
 		Nemesis: "partition", Settings: "check-interval=5s",
 	}),

@@ -69,6 +69,10 @@ func (q Quorums) applyTo(k suite.Config) (_ suite.Config, needs string) {
 }
 
 func isReferenceStore(k suite.Config) bool {
+	return k.Target == "" && k.Client == "" && !hasFlag(k, "compose")
+}
+
+func hasFlag(k suite.Config, name string) bool {
 	flags, _ := url.ParseQuery(k.Flags) // the run reports errors
-	return k.Target == "" && k.Client == "" && !flags.Has("compose")
+	return flags.Has(name)
 }

@@ -112,7 +112,9 @@ func prepare(
 	if s.Cluster != "sim" || !launch.Simulated(k.Cluster) { // a spec may choose the kind of simulation
 		k.Cluster = s.Cluster
 	}
-	k.Seed, k.Time = s.seedFor(k.Suite), max(s.Time, k.Time)
+	if k.Seed = s.seedFor(k.Suite); !hasFlag(k, "episode") { // an episode has its own length
+		k.Time = max(s.Time, k.Time)
+	}
 	k.Results = cmp.Or(k.Results, s.Results)
 
 	run := runEventPrinter{ginkgo.GinkgoWriter, k.Suite}
