@@ -17,7 +17,6 @@ type Lead struct {
 // Kinds of leads.
 const (
 	LeadLostCopy     = "lost-copy"     // a replica lost a write in a crash
-	LeadStaleCopy    = "stale-copy"    // a replica's copy went back, or stayed behind
 	LeadShortOutage  = "short-outage"  // an outage that may have been a slow failover
 	LeadSlowRecovery = "slow-recovery" // a restart took much longer than the others
 	LeadLoggedError  = "logged-error"  // a node logged an exception, and went on

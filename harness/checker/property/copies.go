@@ -90,15 +90,6 @@ var copyAnomalyTexts = []struct{ kind, one, many, text, advice string }{
 	{finalstate.DivergentKind, "key", "keys", "differed between owners before the final reads", ""},
 }
 
-// copyLeads maps a kind of anomaly to the kind of [harness.Lead] that the finding gets if no claim
-// forbids the anomaly.
-var copyLeads = map[string]string{
-	ForgottenWrite:                harness.LeadLostCopy,
-	replica.CopyWentBack:          harness.LeadStaleCopy,
-	finalstate.MissingReplicaKind: harness.LeadStaleCopy,
-	finalstate.DivergentKind:      harness.LeadStaleCopy,
-}
-
 func copyAnomalyKinds() (kinds []string) {
 	for _, a := range copyAnomalyTexts {
 		kinds = append(kinds, a.kind)
@@ -115,14 +106,10 @@ func (c *replicasCheck) report(k *sampledKey, kind string, rank int, explain fun
 	c.found.Add(kind, rank, explain)
 }
 
-// leadsOf returns the leads of one kind. Each kind of crash loses writes for its own reasons.
-func (c *replicasCheck) leadsOf(kind, text string) (leads []harness.Lead) {
-	if kind != harness.LeadLostCopy {
-		return []harness.Lead{{Kind: kind, Text: text}}
-	}
-
+// lostCopyLeads returns a lead for each kind of crash, because each loses writes for its own reasons.
+func (c *replicasCheck) lostCopyLeads(text string) (leads []harness.Lead) {
 	for _, f := range c.lossyCrashes {
-		leads = append(leads, harness.Lead{Kind: kind, Text: text, Fault: f.ID})
+		leads = append(leads, harness.Lead{Kind: harness.LeadLostCopy, Text: text, Fault: f.ID})
 	}
 	return leads
 }
@@ -262,8 +249,8 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 			if a.advice != "" && c.hasUserClaims() {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
 			}
-			if kind := copyLeads[a.kind]; kind != "" && c.hasUserClaims() {
-				f.Leads = append(f.Leads, c.leadsOf(kind, text)...)
+			if a.kind == ForgottenWrite && c.hasUserClaims() {
+				f.Leads = c.lostCopyLeads(text)
 			}
 		}
 	}

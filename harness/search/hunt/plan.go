@@ -40,6 +40,9 @@ type Plan struct {
 	Unavailable []string `json:"unavailable,omitempty"`
 	// The single faults that are available, as in "crash=cleanup".
 	Faults []string `json:"faults,omitempty"`
+	// How many episodes are available, and whether the hunt runs nothing else.
+	Episodes     int  `json:"episodes,omitempty"`
+	OnlyEpisodes bool `json:"only_episodes,omitempty"`
 	// The number of combinations that a hunt of an earlier release could cover, see Record.
 	Combinations int `json:"combinations,omitempty"`
 	// The reasons of known failures, by Kind.Name, and the file that lists them.

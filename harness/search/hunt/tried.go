@@ -42,6 +42,9 @@ func SettingRowName(setting string) string { return "setting " + setting }
 // SituationRowName names the row of a situation that every hunt should bring about.
 func SituationRowName(name string) string { return "situation " + name }
 
+// episodeRowName names the row of an episode.
+func episodeRowName(name string) string { return "episode " + name }
+
 // AsRapidFaultRows renames the rows of faults for a run of rapid faults. They are counted apart, because
 // a store may survive them and still fail once it has detected a fault.
 func AsRapidFaultRows(rows []string) (renamed []string) {
@@ -74,6 +77,9 @@ func FindingOfRealRun(res harness.Result) Finding {
 	f.Claims = res.Claims
 	if res.Plan.Workload != "" {
 		f.Tried = WorkloadRowNames(res.Plan.Workload)
+	}
+	if res.Plan.Episode != "" {
+		f.Tried = append(f.Tried, episodeRowName(res.Plan.Episode))
 	}
 
 	for _, r := range res.Faults {
@@ -152,8 +158,20 @@ func (r Result) Rows() (rows []Row) {
 	names := slices.AppendSeq(slices.Clone(r.Plan.Offered), maps.Keys(r.Tally.Tried))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
 		row := r.Tally.Tried[name]
-		row.Name = name
-		rows = append(rows, row)
+		if row.Name = name; !strings.HasPrefix(name, episodeRowName("")) {
+			rows = append(rows, row)
+		}
+	}
+	return rows
+}
+
+// EpisodeRows returns a row for each episode that has run, sorted by the episode's name.
+func (r Result) EpisodeRows() (rows []Row) {
+	for _, name := range slices.Sorted(maps.Keys(r.Tally.Tried)) {
+		row, isEpisode := r.Tally.Tried[name], false
+		if row.Name, isEpisode = strings.CutPrefix(name, episodeRowName("")); isEpisode {
+			rows = append(rows, row)
+		}
 	}
 	return rows
 }

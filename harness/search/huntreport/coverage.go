@@ -40,7 +40,7 @@ func (p huntPage) effortSummary() string {
 		text += fmt.Sprintf(" (%s long, %s shorter than %v)",
 			report.GroupDigits(t.Faults-t.ShortFaults), report.GroupDigits(t.ShortFaults), hunt.ShortFaultTime)
 	}
-	return text
+	return text + story.With(", with ", p.EpisodeCount())
 }
 
 // untestedLines returns lines with the workloads, faults and settings that have not run.
@@ -54,10 +54,29 @@ func (p huntPage) untestedLines() (lines []string) {
 	if len(untried) > 0 {
 		lines = append(lines, "not tried: "+joinRowNames(untried))
 	}
+	if needed := p.budgetForAllFaultKinds(); needed > 0 {
+		lines = append(lines, fmt.Sprintf("at this pace, every kind of fault needs --budget %.0fm", needed.Minutes()))
+	}
 	if len(p.Plan.Unavailable) > 0 {
 		lines = append(lines, "not possible here: "+joinRowNames(p.Plan.Unavailable))
 	}
 	return lines
+}
+
+// budgetForAllFaultKinds estimates the budget that a hunt needs if it has used up its own before it
+// could try every kind of fault. Otherwise it returns 0.
+func (p huntPage) budgetForAllFaultKinds() time.Duration {
+	kinds, tried := p.availableWorkloadsOrFaults(hunt.FaultRowName("")), 0
+	for _, kind := range kinds {
+		tried += min(p.Tally.Tried[hunt.FaultRowName(kind)].Runs, 1)
+	}
+
+	hasUsedBudget := p.Plan.Budget > 0 && p.Took >= p.Plan.Budget/2 && p.Tally.Found == 0
+	if tried == len(kinds) || !hasUsedBudget || p.Plan.OnlyEpisodes {
+		return 0
+	}
+	needed := max(p.Took, p.Plan.Budget) * time.Duration(len(kinds)) / time.Duration(max(tried, 1))
+	return needed.Truncate(time.Minute) + time.Minute
 }
 
 // gapLines says what a hunt has left out although its grid may show no gap.

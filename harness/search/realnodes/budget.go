@@ -61,16 +61,19 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	runsOnlyControls := len(filter(p.running, round.isControl)) == len(p.running)
-	return runsOnlyControls && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
+	runsSeed := slices.ContainsFunc(p.running, func(r round) bool { return !r.isControl() && p.isMainRound(r) })
+	return !runsSeed && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
-// completedSeeds counts the seeds that were not cut off, without those of rapid faults.
+// isMainRound reports whether a round is of the sort that the hunt needs for a verdict.
+func (p *planner) isMainRound(r round) bool { return !r.isSideRound() || p.runsOnlyEpisodes() }
+
+// completedSeeds counts the seeds of main rounds that were not cut off.
 func (p *planner) completedSeeds() int {
-	rapid := filter(p.log, func(e *logEntry) bool {
-		return e.Round.Purpose == forRapidFaults && !e.Extra && !e.Finding.EndedEarly
+	others := filter(p.log, func(e *logEntry) bool {
+		return !p.isMainRound(e.Round) && !e.Extra && !e.Finding.EndedEarly
 	})
-	return p.part.Tally.Seeds - p.part.Tally.EndedEarly - len(rapid)
+	return p.part.Tally.Seeds - p.part.Tally.EndedEarly - len(others)
 }
 
 // replaysDisplacedSearch reports whether replays have taken the time of the first few seeds, up to the
@@ -83,17 +86,17 @@ func (p *planner) replaysDisplacedSearch() bool {
 
 	var searched time.Duration
 	for _, e := range p.log {
-		if e.Round.Purpose != forComparison && e.Round.Purpose != forRapidFaults {
+		if e.Round.Purpose != forComparison && p.isMainRound(e.Round) {
 			searched += e.Took
 		}
 	}
 	return searched < p.part.Plan.Budget*2/3 && p.awaitsRoundWithEveryKind()
 }
 
-// awaitsRoundWithEveryKind reports whether the round that follows the first patterns, and tries the
+// awaitsRoundWithEveryKind reports whether the round that follows the first draw, and tries the
 // remaining kinds of fault, is still to come.
 func (p *planner) awaitsRoundWithEveryKind() bool {
-	return p.hasSeed && p.drawnRoundCount() <= len(p.firstPatterns()) &&
+	return p.hasSeed && !p.runsOnlyEpisodes() && p.drawnRoundCount() <= 1 &&
 		len(p.faultsOfUnverifiedKinds(expandFaultChoices(p.offer.Faults), 0)) > 0
 }
 
@@ -113,7 +116,7 @@ func (p *planner) endsWithBudget(r round) bool {
 		return false
 	}
 	if r.countsAsSeedRun() {
-		return !p.needsSeedForVerdict() && !p.searchHasPriority()
+		return !p.isMainRound(r) || !p.needsSeedForVerdict() && !p.searchHasPriority()
 	}
 	return r.Purpose == forControl || r.Purpose == forComparison
 }
@@ -142,7 +145,7 @@ func (p *planner) usableOvertime() time.Duration {
 func (p *planner) medianRunTimeAndOverhead() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
-		if e.Finding != nil && !e.Extra && !e.Finding.EndedEarly && e.Round.Purpose != forRapidFaults {
+		if e.Finding != nil && !e.Extra && !e.Finding.EndedEarly && p.isMainRound(e.Round) {
 			lengths = append(lengths, e.Took)
 			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.LoadActivity])
 		}

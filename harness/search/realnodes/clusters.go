@@ -80,6 +80,7 @@ type clusterPool struct {
 	capacity            clusterCountLimiter
 	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
 	idle, busy          []*pooledCluster
+	hasBeenUsed         bool
 	externalFaultKinds  []string // of the faults of nodes that the hunt cannot replace
 }
 
@@ -166,7 +167,7 @@ func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluste
 	}
 
 	c.observer, c.stuckAt = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
-	all.busy = append(all.busy, c)
+	all.busy, all.hasBeenUsed = append(all.busy, c), true
 	return c, all.removeSurplus(r)
 }
 
@@ -233,9 +234,13 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 		return false
 	}
 
-	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
-		return f.Fault.Does(lastingEffects)
-	})
+	// An episode restarts the nodes whose disks have failed, and then reads all that they have.
+	lasting := lastingEffects
+	if r.Purpose == forEpisode {
+		lasting &^= harness.ImpairsDisk
+	}
+
+	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) })
 	slowsRestarts := r.Purpose == forControl && res.Stats.OK*r.valueBytes() > controlBytesMax
 	return passed && !hadLastingFault && !slowsRestarts && c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes

@@ -65,7 +65,7 @@ func (p *planner) workloadsWithoutControl(workloads []string) []string {
 func (p *planner) faultFreeRound(why roundPurpose, load time.Duration) round {
 	r := round{Test: p.userChoices, Purpose: why}
 	r.Seed, r.Time, r.Workload = p.seed, load, p.offer.Workloads[0]
-	r.Nemesis, r.UpgradeFrom = engine.NoNemesis, ""
+	r.Nemesis, r.UpgradeFrom, r.Episode = engine.NoNemesis, "", ""
 	r.Overlap, r.FaultTime, r.GapTime = "", 0, 0
 	return r
 }
@@ -86,7 +86,7 @@ func (p *planner) nextLargeValueControl() (round, bool) {
 	setDefault(&r.Rate, float64(min(largeValueRate, max(5, valueByteRateMax/p.offer.ValueLimit))))
 	r.OpsUntil = r.opsMax()
 	r.skipAvailabilityIfHeavy()
-	return r, p.userChoices.ValueSize == "" && p.offer.StartsNodes && r.Workload != ""
+	return r, p.userChoices.ValueSize == "" && !p.runsOnlyEpisodes() && p.offer.StartsNodes && r.Workload != ""
 }
 
 // faultsForNextDraw returns the faults for the next draw. Every second draw leaves out the faults
@@ -136,6 +136,14 @@ func (p *planner) neededKindsBySymptom() (all [][][]string) {
 		all = append(all, distinct[key])
 	}
 	return all
+}
+
+// failingKinds returns the kinds of fault that known and new failures need.
+func (p *planner) failingKinds() (kinds []string) {
+	for _, needs := range p.neededKindsBySymptom() {
+		kinds = append(kinds, slices.Concat(needs...)...)
+	}
+	return kinds
 }
 
 // Prefixes of the counts that [planner.withoutCrashingWorkloads] compares.

@@ -15,8 +15,9 @@
 // log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
 // own.
 //
-// An extra cluster runs beside those rounds. It helps to try every kind of fault, and then gets the
-// basic situations, the untried crash points, and rounds of rapid faults (rapid.go).
+// Further clusters run beside those rounds. Up to two go through the episodes (episodes.go). An extra
+// cluster helps to try every kind of fault, and then gets the untried crash points, and rounds of rapid
+// faults (rapid.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the

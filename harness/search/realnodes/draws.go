@@ -41,7 +41,7 @@ func (p *planner) nextUntriedKind() (round, bool) {
 	for tries := range unverifiedKindTriesMax {
 		for _, offered := range [][]namedFault{p.faultsForNextDraw(), expandFaultChoices(p.offer.Faults)} {
 			untried := p.faultsOfUnverifiedKinds(offered, tries)
-			order := []*faultPattern{everyKindPattern, movingDataPattern, staleReplicasPattern, damagedFilesPattern}
+			order := []*faultPattern{everyKindPattern, movingDataPattern, inTurn, damagedFilesPattern}
 			if possible := p.supportedPatterns(order, untried); len(possible) > 0 {
 				return p.drawRound(p.selectFaults(possible[0], untried, p.loadTimeLeft(0)), offered), true
 			}
@@ -58,7 +58,7 @@ func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []name
 		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
 		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
 			p.part.Tally.Tried[hunt.FaultRowName(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
-			!slices.ContainsFunc(p.running, func(r round) bool { return r.Purpose != forRapidFaults && hasKind(&r) })
+			!slices.ContainsFunc(p.running, func(r round) bool { return !r.isSideRound() && hasKind(&r) })
 	})
 }
 
@@ -73,7 +73,7 @@ func (p *planner) nextDraw() (round, bool) {
 // drawNextRound draws a round whose load should fit into the time that is left.
 func (p *planner) drawNextRound(left time.Duration) (round, bool) {
 	s, offered := p.strategy(), p.faultsForNextDraw()
-	order := filter(p.firstPatterns(), func(pt *faultPattern) bool { return p.timesChosen(pt.name) == 0 })
+	var order []*faultPattern
 	due := map[*faultPattern]int{}
 	for _, pt := range s.opening {
 		if due[pt]++; p.timesChosen(pt.name) < due[pt] {
@@ -94,7 +94,7 @@ func (p *planner) drawNextRound(left time.Duration) (round, bool) {
 // supportedPatterns returns the patterns that the store supports with some of the given faults.
 func (p *planner) supportedPatterns(all []*faultPattern, faults []namedFault) []*faultPattern {
 	return filter(all, func(pt *faultPattern) bool {
-		return (p.offer.StartsNodes || !pt.needsOwnNodes) && len(p.workloadsOf(pt)) > 0 &&
+		return (p.offer.StartsNodes || !pt.needsOwnNodes) &&
 			slices.ContainsFunc(faults, func(f namedFault) bool { return p.patternAccepts(pt, f) })
 	})
 }
@@ -150,7 +150,7 @@ func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 		return weight, []string{s.name + " with " + form, form}
 	})
 
-	if p.choosesSmallestCluster(s) {
+	if s.countsInstants && p.offer.SmallestCluster > 0 { // there a fault hits every key, and restarts cost less
 		r.useSmallestCluster(p.offer)
 	}
 
@@ -178,28 +178,11 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 	return s
 }
 
-// choosesSmallestCluster decides whether a round runs on the smallest cluster. There a fault hits a
-// replica of every key, and restarts and final reads cost less. Only the usual cluster has fallback
-// nodes.
-func (p *planner) choosesSmallestCluster(s faultSelection) bool {
-	if s.countsInstants {
-		return p.offer.SmallestCluster > 0
-	}
-
-	return s.prefersSmallCluster && p.offer.SmallestCluster > 0 &&
-		chooseLeastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
-			if small {
-				return smallestClusterWeight, []string{s.name + " on the smallest cluster"}
-			}
-			return 1, []string{s.name + " on the usual cluster"}
-		})
-}
-
 // chooseWorkloads mostly returns all workloads that can be mixed. A workload that runs alone has
 // the whole load.
 func (p *planner) chooseWorkloads(pt *faultPattern) []string {
-	mixed, names := joinWorkloads(p.mixableWorkloads()), p.workloadsOf(pt)
-	if len(p.mixableWorkloads()) > 1 && pt.workloads == nil {
+	mixed, names := joinWorkloads(p.mixableWorkloads()), slices.Clone(p.offer.Workloads)
+	if len(p.mixableWorkloads()) > 1 {
 		names = append(names, mixed)
 	}
 
@@ -217,12 +200,6 @@ func (p *planner) chooseWorkloads(pt *faultPattern) []string {
 		return p.mixableWorkloads()
 	}
 	return []string{name}
-}
-
-func (p *planner) workloadsOf(pt *faultPattern) []string {
-	return filter(p.offer.Workloads, func(name string) bool {
-		return pt.workloads == nil || slices.Contains(pt.workloads, name)
-	})
 }
 
 // mixableWorkloads returns the workloads that can run at once.

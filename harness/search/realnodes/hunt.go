@@ -67,6 +67,7 @@ type Hunt struct {
 	planner           *planner
 	clusters          clusterPool
 	rapidClusters     clusterPool // see rapid.go
+	episodeClusters   clusterPool // see episodes.go
 	crashPoints       *crashpoint.Queue
 	running           []*attempt
 	workers           sync.WaitGroup // of those runs
@@ -180,7 +181,10 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	if err := h.addKnownOfTarget(); err != nil {
 		return err
 	}
-	return h.excludeFaults()
+	if err := h.excludeFaults(); err != nil {
+		return err
+	}
+	return newPlanner(h.offer, h.Job.Test, nil).checkEpisodeChoice()
 }
 
 // renameSecretWorkloads renames the workloads whose commands have secrets, because the log has
@@ -240,8 +244,11 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	for _, f := range faults {
 		p.Faults = append(p.Faults, f.String())
 	}
-	for _, s := range newPlanner(o, h.Job.Test, nil).possibleSituations(faults) {
-		p.Offered = append(p.Offered, hunt.SituationRowName(s.name))
+
+	planned := newPlanner(o, h.Job.Test, nil)
+	p.Episodes, p.OnlyEpisodes = len(planned.possibleEpisodes()), planned.runsOnlyEpisodes()
+	for _, pt := range planned.possibleLongPartitions(faults) {
+		p.Offered = append(p.Offered, hunt.SituationRowName(pt.name))
 	}
 
 	for _, w := range o.UnsupportedWorkloads {

@@ -118,7 +118,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 		f.Limits = []string{r.Limit}
 	}
 	if a.Verdict != harness.Unknown || a.Thin { // a run without a verdict has only cost time
-		f.Tried = append(f.Tried, situationRows(a)...)
+		f.Tried = append(f.Tried, longPartitionRows(a)...)
 		if r.Purpose == forLead {
 			f.Record.Followed = []string{r.About}
 		}

@@ -129,8 +129,7 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 		return f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "")
 	}
 
-	switch l.Kind {
-	case harness.LeadLostCopy: // no replica is left to hide the loss
+	if l.Kind == harness.LeadLostCopy { // no replica is left to hide the loss
 		wanted = func(f namedFault) bool { return f == namedFault{nemesis.KillKind, "all"} }
 		if f := l.OnAllNodes; f != nil {
 			wanted = func(other namedFault) bool { return other == namedFault{f.Kind, f.Name} }
@@ -138,8 +137,6 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 		if p.offer.StartsNodes {
 			s.faultPattern = rapidRestartsPattern
 		}
-	case harness.LeadStaleCopy: // that replica is needed for a quorum
-		s.faultPattern, wanted = staleReplicasPattern, namedFault.isSequence
 	}
 
 	for _, f := range shuffledCopy(p.rand, offered) {

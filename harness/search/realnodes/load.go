@@ -197,14 +197,6 @@ func (p *planner) drawLightTraffic(r *round) {
 	r.FaultsUntil = max(r.FaultsUntil, 8*r.Time)
 }
 
-// drawBulkTraffic writes many keys, but not so many that their final reads take minutes.
-func (p *planner) drawBulkTraffic(r *round) {
-	setDefault(&r.Writes, 95)
-	setDefault(&r.Rate, min(bulkRate, p.rateMax, float64(valueByteRateMax/max(r.valueBytes(), 1)+1)))
-	setDefault(&r.Concurrency, 4*cmp.Or(r.Nodes, p.offer.Nodes))
-	setDefault(&r.Availability, "none")
-}
-
 // drawRateClientsAndKeys chooses the rate, the clients and the number of keys.
 func (p *planner) drawRateClientsAndKeys(r *round, saturate bool) {
 	rate := 0

@@ -70,6 +70,7 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 
 	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers}
 	h.rapidClusters = clusterPool{offer: h.offer, fixedClusterCount: 1}
+	h.episodeClusters = clusterPool{offer: h.offer, fixedClusterCount: episodeClustersMax}
 
 	h.crashPoints = new(crashpoint.Queue)
 	h.crashPoints.AddEarlier(p.earlier.Together)

@@ -24,44 +24,70 @@ var (
 // longPartitionBudgetMin is the least budget that the long partitions may exceed.
 const longPartitionBudgetMin = 2 * time.Minute
 
-// longPartition returns the situation of a partition that is planned for a store with this notice.
-func longPartition(name string, notice time.Duration) situation {
-	pattern := &faultPattern{
-		name:        "partition of more than " + notice.String(),
-		accepts:     func(f namedFault) bool { return f == halves },
-		kindsMax:    1,
-		namesMax:    1,
+// longPartition returns the pattern of a partition that is planned for a store with this notice.
+func longPartition(name string, notice time.Duration) *faultPattern {
+	return &faultPattern{
+		name:        name,
 		notice:      notice,
 		dataForms:   []string{plainData},
 		drawTraffic: func(*planner, *round) {}, // the default, with clients on all nodes
 	}
-
-	return situation{name, pattern, halves, func(a *attempt) bool {
-		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
-			return f.Evidence.IsVerified() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= notice
-		})
-	}}
 }
 
 func (r round) isLongPartition() bool {
-	return r.Pattern == quickDetection.pattern.name || r.Pattern == slowDetection.pattern.name
+	return r.Pattern == quickDetection.name || r.Pattern == slowDetection.name
 }
 
-// needsLongPartitions reports whether nobody has said how long faults must be.
-func (p *planner) needsLongPartitions() bool {
-	return p.offer.CanAlternateFaults && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
+// nextLongPartition is the source of the long partitions that the extra cluster has not had.
+func (p *planner) nextLongPartition() (round, bool) {
+	offered := expandFaultChoices(p.offer.Faults)
+	selection, ok := p.selectLongPartition(offered, p.isLongPartitionDue)
+	if !ok {
+		return round{}, false
+	}
+	return p.drawRound(selection, offered), true
 }
 
-// isDueAsLongPartition reports whether a situation is a long partition that the hunt has not had, and
-// has the time for. On the extra cluster it must have occurred, because heavy rounds end the load there.
-func (p *planner) isDueAsLongPartition(s situation) bool {
-	load := s.pattern.notice + loadTimeBeyondNotice
+// possibleLongPartitions returns none if somebody has said how long faults must be.
+func (p *planner) possibleLongPartitions(offered []namedFault) []*faultPattern {
+	isNeeded := p.offer.Notice+p.userChoices.FaultTime+p.userChoices.Time == 0 && !p.runsOnlyEpisodes()
+	if !isNeeded || !p.offer.CanAlternateFaults || !slices.Contains(offered, halves) {
+		return nil
+	}
+	return []*faultPattern{quickDetection, slowDetection}
+}
+
+// selectLongPartition returns the first long partition that is due, and is not running.
+func (p *planner) selectLongPartition(offered []namedFault, isDue func(*faultPattern) bool) (faultSelection, bool) {
+	for _, pt := range p.possibleLongPartitions(offered) {
+		if isDue(pt) && !slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == pt.name }) {
+			return faultSelection{pt, []namedFault{halves}}, true
+		}
+	}
+	return faultSelection{}, false
+}
+
+// isLongPartitionDue reports whether the hunt has not had a long partition, and has the time for it.
+// On the extra cluster it must have occurred, because heavy rounds end the load there.
+func (p *planner) isLongPartitionDue(pt *faultPattern) bool {
+	load := pt.notice + loadTimeBeyondNotice
 	hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
 
-	hasHad := slices.ContainsFunc(p.finishedEntriesOf(s.pattern), func(e *logEntry) bool {
-		return e.Round.Purpose != forRapidFaults || slices.Contains(e.Finding.Tried, hunt.SituationRowName(s.name))
+	hasHad := slices.ContainsFunc(p.finishedEntriesOf(pt), func(e *logEntry) bool {
+		return e.Round.Purpose != forRapidFaults || slices.Contains(e.Finding.Tried, hunt.SituationRowName(pt.name))
 	})
-	return s.pattern.notice > 0 && p.hasSeed && !p.stoppedByFailFast() && hasTime && !hasHad
+	return p.hasSeed && !p.stoppedByFailFast() && hasTime && !hasHad
+}
+
+// longPartitionRows returns the row of a run's long partition, if that has lasted long enough under
+// load.
+func longPartitionRows(a *attempt) []string {
+	if a.round.isLongPartition() && slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
+		return f.Evidence.IsVerified() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= a.round.TimeLimits.Notice
+	}) {
+		return []string{hunt.SituationRowName(a.round.Pattern)}
+	}
+	return nil
 }
 
 // mayExceedBudgetForLongPartitions reports whether the hunt would otherwise pass without them.

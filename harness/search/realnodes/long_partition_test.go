@@ -31,8 +31,8 @@ func TestHuntWithoutNoticeHasEachLongPartitionOnce(t *testing.T) {
 			p.recordValidRound(r, 15*time.Second)
 		}
 
-		for _, s := range []situation{quickDetection, slowDetection} {
-			if got := len(p.finishedEntriesOf(s.pattern)); got != c.want {
+		for _, s := range []*faultPattern{quickDetection, slowDetection} {
+			if got := len(p.finishedEntriesOf(s)); got != c.want {
 				t.Errorf("%s with a budget of %v: got %s %d times, want %d", c.store, c.budget, s.name, got, c.want)
 			}
 		}

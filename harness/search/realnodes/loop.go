@@ -38,7 +38,7 @@ func (h *Hunt) loop(ctx context.Context) error {
 	}
 
 	h.workers.Wait()
-	err := stopClusters(ctx, slices.Concat(h.clusters.idle, h.rapidClusters.idle))
+	err := h.stopIdleClusters(ctx)
 	h.appendEntry(logEntry{Entry: hunt.Entry{End: interruption(ctx) == nil}})
 	return errors.Join(interruption(ctx), err, h.cleanUpErr)
 }
@@ -71,11 +71,12 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 		if r.Purpose == forShrinking {
 			h.shrinkFailure(ctx, r)
 		} else {
-			h.startRound(ctx, r)
+			h.startRound(ctx, r, &h.clusters)
 		}
 	}
 
 	h.scheduleRapidFaults(ctx)
+	h.scheduleEpisode(ctx)
 }
 
 func roundsOf(attempts []*attempt) (rounds []round) {
@@ -85,9 +86,9 @@ func roundsOf(attempts []*attempt) (rounds []round) {
 	return rounds
 }
 
-// mainAttempts returns the running attempts, except for that of rapid faults.
+// mainAttempts returns the running attempts, except for those on the clusters of side rounds.
 func (h *Hunt) mainAttempts() []*attempt {
-	return filter(h.running, func(a *attempt) bool { return a.round.Purpose != forRapidFaults })
+	return filter(h.running, func(a *attempt) bool { return a.pool == &h.clusters })
 }
 
 // hasRoomFor reports whether a round may begin beside those that are running. The extra cluster takes
@@ -114,9 +115,10 @@ func (h *Hunt) hasRoomFor(r round) bool {
 		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
-func (h *Hunt) stopIdleClusters(ctx context.Context) {
-	h.handleCleanUpError(stopClusters(ctx, slices.Concat(h.clusters.idle, h.rapidClusters.idle)))
-	h.clusters.idle, h.rapidClusters.idle = nil, nil
+func (h *Hunt) stopIdleClusters(ctx context.Context) error {
+	idle := slices.Concat(h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle)
+	h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle = nil, nil, nil
+	return stopClusters(ctx, idle)
 }
 
 // handleCleanUpError ends the hunt if the error says that the user must repair the nodes first.

@@ -23,6 +23,8 @@ func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 
 	rounds := []round{wholeRun}
 	switch {
+	case wholeRun.isEpisode(): // it is short, and needs all its steps
+		return []*replayTest{{round: wholeRun, id: wholeRun.testID(), symptoms: map[string]int{}}}
 	case s.Sighting.anomalyKind() == failure.RefusedKeys: // keys are probed before the load
 		rounds = []round{wholeRun.trimmedToFaults([]harness.Fault{}, narrowLoadMargin)}
 	case !s.needsSpontaneousCrash(): // or else another workload may have caused the crash

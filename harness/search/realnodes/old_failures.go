@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,7 +55,10 @@ func (p *planner) nextOldFailureWithin(limit time.Duration) (round, bool) {
 // state may come from a shared cache, so the run may only choose among what this hunt could draw.
 func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
 	r := round{Test: p.userChoices, Faults: append([]harness.Fault{}, old.Faults...)}
-	r.Seed, r.Workload = old.Test.Seed, old.Test.Workload
+	r.Seed, r.Workload, r.Episode = old.Test.Seed, old.Test.Workload, old.Test.Episode
+	if r.isEpisode() && len(p.possibleEpisodes()) == 0 {
+		return r, errors.New("this hunt has no episodes")
+	}
 	if !p.offersWorkloads(r) {
 		return r, fmt.Errorf("this hunt has no workload %s", r.Workload)
 	}

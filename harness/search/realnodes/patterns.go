@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/nemesis"
-	"cartwheel/workloads/kv"
 )
 
 // lastingEffects are the effects after which a later round on the same nodes could be blamed for
@@ -39,15 +38,13 @@ type faultPattern struct {
 	// fallback nodes, or a value expires, so the round has the smallest cluster and keeps its short load.
 	countsInstants bool
 
-	needsOwnNodes       bool // only for nodes that the hunt starts
-	prefersSmallCluster bool // mostly on the smallest cluster, see [planner.choosesSmallestCluster]
+	needsOwnNodes bool // only for nodes that the hunt starts
 
 	faultMillis, gapMillis intRange      // zero: as the store needs
 	load                   time.Duration // zero: long enough for the store to notice a fault
 	notice                 time.Duration // replaces the store's time to notice a fault; zero: it does not
 	budgetNeeded           time.Duration // of the budget; other patterns are cut short instead
 
-	workloads []string // a round has one of these; nil: any, mostly mixed
 	dataForms []string // of its data; nil: all
 	// drawTraffic chooses the rate and the clients; nil: [planner.drawUsualTraffic].
 	drawTraffic func(*planner, *round)
@@ -60,7 +57,6 @@ var (
 	killOne       = namedFault{nemesis.KillKind, "one"}
 	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
 	halves        = namedFault{nemesis.PartitionKind, "halves"}
-	killAbsent    = namedFault{nemesis.KillKind, "absent"}
 	crashEach     = namedFault{nemesis.CrashKind, nemesis.AtEachCall}
 	crashDegraded = namedFault{nemesis.CrashKind, nemesis.AtEachCallDegraded}
 	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}
@@ -68,7 +64,7 @@ var (
 	inTurn = &faultPattern{
 		name: "one fault at a time",
 		accepts: func(f namedFault) bool {
-			return !f.hasEffect(lastingEffects|dataMovingEffects) && !f.isSequence()
+			return !f.hasEffect(dataMovingEffects) && !f.damagesFiles()
 		},
 		kindsMax:                 3,
 		namesMax:                 3,
@@ -86,49 +82,17 @@ var (
 		companions:   []namedFault{killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"}},
 		dataForms:    []string{plainData, unusualKeys, mediumValues},
 	}
-	// Replicas miss writes, and are needed for quorums before they have been repaired.
-	staleReplicasPattern = &faultPattern{
-		name:                "stale replicas",
-		accepts:             namedFault.isSequence,
-		kindsMax:            2,
-		namesMax:            1,
-		overlap:             engine.OverlapNone,
-		prefersSmallCluster: true,
-	}
 	// Nodes restart at once, and writes are in flight.
 	rapidRestartsPattern = &faultPattern{
-		name:                "rapid restarts",
-		accepts:             func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && !f.isSequence() },
-		kindsMax:            1,
-		namesMax:            3,
-		needsOwnNodes:       true,
-		prefersSmallCluster: true,
-		faultMillis:         intRange{30, 300},
-		gapMillis:           intRange{150, 600},
-		load:                shortestLoad,
-		drawTraffic:         (*planner).drawWriteHeavyTraffic,
-	}
-	lastingFaults = &faultPattern{
-		name:                "lasting faults",
-		accepts:             func(f namedFault) bool { return f.hasEffect(lastingEffects) && !f.damagesFiles() },
-		kindsMax:            2,
-		namesMax:            3,
-		overlap:             engine.OverlapNone,
-		prefersSmallCluster: true,
-	}
-	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
-	shortFaultsPattern = &faultPattern{
-		name: "short faults",
-		accepts: func(f namedFault) bool {
-			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.HoldsThread) && !f.repeats()
-		},
-		kindsMax:      3,
+		name:          "rapid restarts",
+		accepts:       func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && !f.isSequence() },
+		kindsMax:      1,
 		namesMax:      3,
-		overlap:       engine.OverlapNone,
 		needsOwnNodes: true,
-		brief:         true,
-		faultMillis:   intRange{600, 1200},
-		gapMillis:     intRange{100, 100},
+		faultMillis:   intRange{30, 300},
+		gapMillis:     intRange{150, 600},
+		load:          shortestLoad,
+		drawTraffic:   (*planner).drawWriteHeavyTraffic,
 	}
 	// What counts is the number of instants at which something fails. So faults and gaps are as short
 	// as they can be, and the load is light. See rapid.go.
@@ -166,21 +130,6 @@ var (
 		dataForms:      []string{plainData},
 		drawTraffic:    (*planner).drawLightTraffic,
 	}
-	// A replica misses more keys than fit into a batch of repair, and the holders of its hints restart.
-	farBehindPattern = &faultPattern{
-		name:                "far behind",
-		accepts:             func(f namedFault) bool { return f == killAbsent },
-		kindsMax:            1,
-		namesMax:            1,
-		needsOwnNodes:       true,
-		prefersSmallCluster: true,
-		faultMillis:         intRange{40_000, 40_000},
-		gapMillis:           intRange{1000, 1000},
-		load:                43 * time.Second, // the absence fills it, because each key costs final reads
-		workloads:           []string{kv.Unique},
-		dataForms:           []string{plainData},
-		drawTraffic:         (*planner).drawBulkTraffic,
-	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenancePattern = &faultPattern{
 		name:       "maintenance",
@@ -209,9 +158,8 @@ var (
 	}
 
 	patterns = []*faultPattern{
-		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern,
-		maintenancePattern, overlapping, damagedFilesPattern, rapidFaultsPattern,
-		crashPointsPattern, farBehindPattern,
+		inTurn, movingDataPattern, rapidRestartsPattern, maintenancePattern, overlapping, damagedFilesPattern,
+		rapidFaultsPattern, crashPointsPattern,
 	}
 
 	// everyKindPattern is only for [planner.nextUntriedKind]: one fault of each kind, in turn.
@@ -220,12 +168,11 @@ var (
 		accepts: func(f namedFault) bool {
 			return !f.hasEffect(harness.ChangesMembers) && !f.isSequence() && !f.damagesFiles()
 		},
-		kindsMax:            math.MaxInt,
-		namesMax:            1,
-		overlap:             engine.OverlapNone,
-		brief:               true,
-		prefersSmallCluster: true,
-		dataForms:           []string{plainData, unusualKeys},
+		kindsMax:  math.MaxInt,
+		namesMax:  1,
+		overlap:   engine.OverlapNone,
+		brief:     true,
+		dataForms: []string{plainData, unusualKeys},
 	}
 )
 

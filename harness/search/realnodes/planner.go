@@ -37,8 +37,8 @@ type planner struct {
 	hasSeed bool
 	rand    *rand.Rand
 	chosen  map[string]int // becomes round.Choices
-	// The store may have changed since earlier hunts, so the first draws ignore their counts, and
-	// take what finds most bugs. See [planner.firstPatterns].
+	// The store may have changed since earlier hunts, so the first draw ignores their counts, and
+	// takes what finds most bugs.
 	firstDraw bool
 }
 
@@ -90,7 +90,7 @@ func (p *planner) nextFrom(elapsed time.Duration, running []round, sources ...ro
 			break
 		}
 	}
-	p.firstDraw = p.drawnRoundCount() < len(p.firstPatterns())
+	p.firstDraw = p.drawnRoundCount() == 0
 	if p.part.Problem != "" {
 		return round{}, false
 	}
@@ -115,6 +115,15 @@ func (p *planner) roundsFor(purposes ...roundPurpose) (all []*round) {
 	}
 	return all
 }
+
+// finishedEntriesOf returns the entries of the seeds that had a pattern, and were not cut off.
+func (p *planner) finishedEntriesOf(pt *faultPattern) []*logEntry {
+	return filter(p.log, func(e *logEntry) bool {
+		return e.Round.Pattern == pt.name && e.Finding != nil && !e.Extra && !e.Finding.EndedEarly
+	})
+}
+
+func (p *planner) isUntried(pt *faultPattern) bool { return len(p.finishedEntriesOf(pt)) == 0 }
 
 // handledEntries returns the indices of the entries whose round has ended or is running.
 func (p *planner) handledEntries(purposes ...roundPurpose) map[int]bool {
@@ -163,12 +172,16 @@ func (p *planner) failureNames() []string { return append(p.known.Names(), p.new
 
 // timesChosen returns how often a choice was made, in this hunt and in earlier ones.
 func (p *planner) timesChosen(choice string) int {
+	if p.firstDraw {
+		return p.timesChosenInThisHunt(choice)
+	}
+	return p.timesChosenInThisHunt(choice) + p.earlier.Planned[choice]
+}
+
+func (p *planner) timesChosenInThisHunt(choice string) int {
 	n := p.tried[choice]
 	for _, r := range p.running {
 		n += r.Choices[choice]
-	}
-	if !p.firstDraw {
-		n += p.earlier.Planned[choice]
 	}
 	return n
 }

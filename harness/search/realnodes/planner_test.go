@@ -162,7 +162,6 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 		starts[all] = true
 		for _, want := range []string{
 			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name,
-			lastingFaults.name,
 			overlapping.name, "kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {
@@ -290,7 +289,7 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 	}
 }
 
-func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
+func TestOnlyRapidFaultsAndCrashPointsRunOnTheSmallestCluster(t *testing.T) {
 	o := testOffer(true)
 	o.Nodes, o.SmallestCluster, o.Sizes = 5, 3, nil
 	o.Faults = sampleStores()["ring"].Faults
@@ -308,10 +307,8 @@ func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 			if slices.Contains(got, 0) {
 				t.Errorf("%s has the sizes %v, want only 3", pt.name, got)
 			}
-		} else if pt.prefersSmallCluster != slices.Contains(got, 3) ||
-			pt.prefersSmallCluster && !slices.Equal(got[:2], []int{3, 0}) {
-			t.Errorf("%s has the sizes %v; want 3 and then 0 if it prefers a small cluster, and otherwise no 3",
-				pt.name, got)
+		} else if slices.Contains(got, 3) {
+			t.Errorf("%s has the sizes %v, want no 3", pt.name, got)
 		}
 	}
 }

@@ -37,8 +37,8 @@ func (h *Hunt) scheduleRapidFaults(ctx context.Context) {
 			h.running[i].control.EndLoad(errNeedsMachine)
 		}
 	case i < 0 && ctx.Err() == nil && h.hasRoomForExtraCluster():
-		if r, ok := h.planner.nextFrom(h.elapsed(), others, (*planner).nextSpareTimeRound); ok {
-			h.startRound(ctx, r)
+		if r, ok := h.planner.nextFrom(h.elapsed(), roundsOf(h.running), (*planner).nextSpareTimeRound); ok {
+			h.startRound(ctx, r, &h.rapidClusters)
 		}
 	}
 }
@@ -49,34 +49,42 @@ func (r round) needsWholeMachine() bool {
 	return r.isHeavy() || r.Limit != "" || !r.isPartOfSearch()
 }
 
-// hasRoomForExtraCluster reports whether one cluster more than the limit may run. The store must have
-// answered in each run, because a start takes the processors, and may fail.
+// hasRoomForExtraCluster reports whether one cluster more than the limit may run, besides those of
+// episodes.
 func (h *Hunt) hasRoomForExtraCluster() bool {
-	blocks := func(a *attempt) bool { return a.judged || a.round.needsWholeMachine() || !a.observer.answered.Load() }
-	return h.offer.StartsNodes && h.Workers == 0 && len(h.running) <= h.clusters.limit() &&
-		!slices.ContainsFunc(h.running, blocks) && h.clusters.capacity.hasIdleShare(idleShareForExtraCluster)
+	return len(h.running)-len(h.episodeClusters.busy) <= h.clusters.limit() &&
+		!slices.ContainsFunc(h.mainAttempts(), func(a *attempt) bool { return a.judged }) &&
+		h.mayRunBesideOthers()
+}
+
+// mayRunBesideOthers reports whether the running rounds allow a further one. The store must have
+// answered in each run, because a start takes the processors, and may fail. Episodes that have all
+// their clusters leave no time idle, and must then share it.
+func (h *Hunt) mayRunBesideOthers() bool {
+	capacity := &h.clusters.capacity
+	capacity.measure()
+	sharesTime := len(h.episodeClusters.busy) == episodeClustersMax && capacity.hasMemoryForCluster()
+
+	blocks := func(a *attempt) bool {
+		return a.round.needsWholeMachine() || !a.observer.answered.Load() && !(sharesTime && a.round.isEpisode())
+	}
+	return h.offer.StartsNodes && h.Workers == 0 && !slices.ContainsFunc(h.running, blocks) &&
+		(sharesTime || capacity.hasIdleShare(idleShareForExtraCluster))
 }
 
 // nextSpareTimeRound is the source of the rounds that run beside a seed of the search. It leaves out
 // the faults under which the store is known to fail, because each failure costs a new cluster.
 func (p *planner) nextSpareTimeRound() (round, bool) {
 	user := p.userChoices
-	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
+	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" || p.runsOnlyEpisodes() ||
 		!slices.ContainsFunc(p.running, round.countsAsSeedRun) || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
 
-	var failing []string
-	for _, needs := range p.neededKindsBySymptom() {
-		failing = append(failing, slices.Concat(needs...)...)
-	}
-
-	_, choices := splitFaultChoices(p.offer.Faults, failing...)
+	_, choices := splitFaultChoices(p.offer.Faults, p.failingKinds()...)
 	offered := expandFaultChoices(choices)
-	if !p.restartsQuickly() { // kill=absent restarts each node only once, and only for its situation
-		offered = filter(offered, func(f namedFault) bool {
-			return !f.hasEffect(harness.KillsNodes) || f == killAbsent
-		})
+	if !p.restartsQuickly() {
+		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) })
 	}
 
 	selection, ok := p.selectSpareTimeFaults(offered)
@@ -92,7 +100,7 @@ func (p *planner) nextSpareTimeRound() (round, bool) {
 
 // selectSpareTimeFaults returns what the hunt has not tried, and rapid faults only if nothing is left.
 func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, bool) {
-	if s, ok := p.selectSituation(offered, p.isUntried); ok {
+	if s, ok := p.selectLongPartition(offered, p.isUntried); ok {
 		return s, true
 	}
 

@@ -37,7 +37,7 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 		t.Error("rapid faults begin alone, want the other patterns first")
 	}
 
-	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery", "kill=absent")
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery")
 	r, ok := p.nextRapidRound(seed)
 	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate ||
 		r.needsWholeMachine() {
@@ -61,10 +61,34 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 	}
 }
 
+func TestSpareTimeGoesToCrashPointsWhileRoundsReachNewOnes(t *testing.T) {
+	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
+	p.part.Tally.Points.Together = map[string]int{"never reached again": 0}
+
+	for i, step := range []struct {
+		want    *faultPattern
+		reaches map[string]int
+	}{
+		{crashPointsPattern, map[string]int{"a": 1}},
+		{crashPointsPattern, map[string]int{"a": 1, "b": 1}},
+		{crashPointsPattern, map[string]int{"b": 1}},
+		{rapidFaultsPattern, nil},
+	} {
+		r, ok := p.nextRapidRound(seed)
+		if !ok || r.Pattern != step.want.name || r.needsWholeMachine() {
+			t.Fatalf("round %d: got %q with %+v, want a light round of %q", i, r.Pattern, r.Test, step.want.name)
+		}
+
+		p.recordValidRound(r, 0)
+		p.log[len(p.log)-1].Finding.Points.Together = step.reaches
+		addCounts(p.part.Tally.Points.Together, step.reaches)
+	}
+}
+
 func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
-	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery", "kill=absent")
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery")
 	// The planner leaves out a round that has drawn a workload without a control run.
 	p.offer.Workloads = filter(p.offer.Workloads, func(name string) bool {
 		return len(p.workloadsWithoutControl([]string{name})) == 0
@@ -94,7 +118,6 @@ func TestRapidFaultsDoNotCutOffAPreferenceList(t *testing.T) {
 func TestRapidFaultsRestartOnlyNodesThatAreKnownToStartQuickly(t *testing.T) {
 	for restartTime, want := range map[time.Duration]bool{0: false, time.Second: true, 8 * time.Second: false} {
 		p, seed := plannerInFirstSeed(engine.Test{}, restartTime)
-		p.recordValidRound(round{Purpose: forRapidFaults, Pattern: farBehindPattern.name}, 0)
 		if r, ok := p.nextRapidRound(seed); !ok || r.MayHaveEffect(harness.KillsNodes) != want {
 			t.Errorf("after restarts of %v: got %q, want restarts: %t", restartTime, r.Nemesis, want)
 		}
@@ -152,7 +175,7 @@ func TestKindsOfFaultBeginSideBySideOnceTheStoreHasAnswered(t *testing.T) {
 		if !h.hasRoomFor(r) {
 			return "nothing"
 		}
-		h.running = append(h.running, &attempt{round: r, observer: newHistoryObserver(r)})
+		h.running = append(h.running, &attempt{round: r, pool: &h.clusters, observer: newHistoryObserver(r)})
 		return strings.TrimSpace(string(r.Purpose) + " " + r.Pattern)
 	}
 	answer := func() { h.running[len(h.running)-1].observer.answered.Store(true) }
@@ -176,7 +199,7 @@ func TestKindsOfFaultBeginSideBySideOnceTheStoreHasAnswered(t *testing.T) {
 		{answer, "nothing"},
 		{end(0), "search " + movingDataPattern.name},
 		{answer, "nothing"},
-		{end(0), "nothing"}, // the extra cluster is left to the situations
+		{end(0), "nothing"}, // the extra cluster is left to the crash points
 	} {
 		step.event()
 		if got := begin(); got != step.want {

@@ -19,7 +19,7 @@ const gentleRate, gentleSettleFactor = 100, 3
 
 // nextRepeat is the source of the rounds that an entry has called for, see [planner.planRepeat].
 func (p *planner) nextRepeat() (round, bool) {
-	answered := p.handledEntries(forSearch, forOldFailure, forLead, forControl, forStuckChange)
+	answered := p.handledEntries(forSearch, forOldFailure, forLead, forEpisode, forControl, forStuckChange)
 	for i, e := range p.log {
 		if e.Repeat == nil || answered[i] || p.stoppedByFailFast() {
 			continue
@@ -74,6 +74,9 @@ func (p *planner) dropRefusedChoice(r *round) bool {
 		r.Faults = nil
 		return true
 	}
+	if r.isEpisode() {
+		return false
+	}
 	faults := parseFaultList(r.Nemesis) // some faults cannot be combined
 	r.Nemesis = faults[0].String()
 	return len(faults) > 1
@@ -86,7 +89,7 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 		return ""
 	}
 
-	several, cause := strings.Contains(r.Nemesis, ",") && r.Faults == nil, ""
+	several, cause := strings.Contains(r.Nemesis, ",") && r.Faults == nil && !r.isEpisode(), ""
 	switch {
 	case several && slices.ContainsFunc(a.Faults, isUnfinishedChangeOrHook):
 		cause = "a membership change or hook that the store did not finish among other faults"
@@ -109,7 +112,9 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 		return ""
 	}
 
-	r.Rate = cmp.Or(p.userChoices.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
+	if !r.isEpisode() { // which would only leave out requests
+		r.Rate = cmp.Or(p.userChoices.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
+	}
 	r.Concurrency, r.ValueSize = p.userChoices.Concurrency, p.userChoices.ValueSize
 	if a.observer.overloaded.Load() {
 		setDefault(&r.TimeLimits.Settle, gentleSettleFactor*p.offer.TimeLimits.Settle)

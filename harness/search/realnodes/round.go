@@ -24,6 +24,7 @@ const (
 	forOldFailure  roundPurpose = "old failure"
 	forLead        roundPurpose = "lead"
 	forRapidFaults roundPurpose = "rapid faults" // beside the other rounds, see rapid.go
+	forEpisode     roundPurpose = "episode"      // likewise, see episodes.go
 
 	forControl     roundPurpose = "control run without faults"
 	forStuckChange roundPurpose = "the same membership change without data or other faults"
@@ -68,6 +69,7 @@ type round struct {
 // withChoices returns a test in which the fields that a hunt may choose are those of another.
 func withChoices(t, from engine.Test) engine.Test {
 	t.Seed, t.Workload, t.Nemesis, t.Time = from.Seed, from.Workload, from.Nemesis, from.Time
+	t.Episode = from.Episode
 	t.Rate, t.Concurrency, t.Writes, t.Keys = from.Rate, from.Concurrency, from.Writes, from.Keys
 	t.ValueSize, t.UnusualKeys = from.ValueSize, from.UnusualKeys
 	t.Overlap, t.FaultTime, t.GapTime = from.Overlap, from.FaultTime, from.GapTime
@@ -89,14 +91,19 @@ func setDefault[T comparable](field *T, value T) {
 // countsAsSeedRun reports whether the round counts as the run of its seed. Of any other round only
 // the failures count.
 func (r round) countsAsSeedRun() bool {
-	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead || r.Purpose == forRapidFaults
+	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead || r.isSideRound()
 }
+
+// isSideRound reports whether the round is of a sort that runs beside the others, if there is room.
+func (r round) isSideRound() bool { return r.Purpose == forRapidFaults || r.Purpose == forEpisode }
 
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
 // clusters.
 func (r round) isPartOfSearch() bool { return r.countsAsSeedRun() || r.Purpose == forControl }
 
 func (r round) isControl() bool { return r.Purpose == forControl }
+
+func (r round) isEpisode() bool { return r.Episode != "" }
 
 // asRun returns the round as package repro repeats it.
 func (r round) asRun() repro.Run { return repro.Run{Test: r.Test, Faults: r.Faults} }
@@ -175,8 +182,12 @@ func (r round) describe(workload string) string {
 	}
 
 	text := workload + " under " + r.Nemesis
+	if r.isEpisode() {
+		text = "episode " + r.Episode
+	}
+
 	switch r.Purpose {
-	case forSearch, forRapidFaults:
+	case forSearch, forRapidFaults, forEpisode:
 		if r.isLongPartition() {
 			text += fmt.Sprintf(" for more than %v", r.TimeLimits.Notice)
 		}

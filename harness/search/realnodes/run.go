@@ -27,6 +27,7 @@ import (
 // An attempt is the run of a round.
 type attempt struct {
 	round       round
+	pool        *clusterPool // of its cluster
 	observer    *historyObserver
 	control     *interrupt.Control
 	ended       chan struct{} // closed after the run has been judged
@@ -88,26 +89,23 @@ func (a *attempt) hadInfrastructureError() bool {
 	return a.err != nil && !a.interrupted && !isConfigRefusal(a.err)
 }
 
-// startRound starts the goroutine of a round.
-func (h *Hunt) startRound(ctx context.Context, r round) {
+// startRound starts the goroutine of a round, on a cluster of a pool.
+func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 	p := h.planner
-	if p.needsSeedForVerdict() && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
+	if p.needsSeedForVerdict() && r.countsAsSeedRun() && !r.isSideRound() && r.Answers == 0 && p.completedSeeds() == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
 		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
 			"replays go on for at most %v (--overtime)", p.overtime))
 	}
-	if p.endsWithBudget(r) || r.Limit == "" {
+	if (p.endsWithBudget(r) || r.Limit == "") && !r.isEpisode() {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 
-	pool := &h.clusters
-	if r.Purpose == forRapidFaults {
-		pool = &h.rapidClusters
+	a := &attempt{
+		round: r, pool: pool, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax),
 	}
-
-	a := &attempt{round: r, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax)}
 	c, surplus := pool.acquire(r, a.observer)
 	c.Points = map[string]int{}
 	addCounts(c.Points, p.earlier.Points)

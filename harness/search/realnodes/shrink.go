@@ -93,7 +93,7 @@ func (p *planner) isFromExampleRun(g hunt.Group) bool {
 // shrinkTimeLeft returns what is left of the time for shrinking: a third of the budget, or a sixth
 // if only known failures are waiting.
 func (p *planner) shrinkTimeLeft() time.Duration {
-	open := p.roundsToShrink()
+	open := filter(p.roundsToShrink(), func(r round) bool { return !p.log[r.Answers].Round.isEpisode() })
 	if len(open) == 0 {
 		return 0
 	}
@@ -156,13 +156,17 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s replay.ShrinkOpt
 		small.Size = "it had no fault to remove"
 		return small
 	}
+	if first.isEpisode() {
+		small.Size = "an episode is small already"
+		return small
+	}
 	if s.Budget == 0 {
 		small.Unfinished = true
 		return small
 	}
 
 	h.Progressf("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
-	h.stopIdleClusters(ctx)
+	h.handleCleanUpError(h.stopIdleClusters(ctx))
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 

@@ -18,10 +18,14 @@ var allSources = []roundSource{
 
 // nextSeed is the source of the rounds that each use up a seed.
 func (p *planner) nextSeed() (round, bool) {
+	if p.runsOnlyEpisodes() {
+		return p.firstProposal((*planner).nextEpisode)
+	}
 	return p.firstProposal(
 		(*planner).nextEarlyOldFailure, // the smallest runs of earlier hunts' failures
+		(*planner).nextOverdueEpisode,  // unless episodes have a cluster of their own
 		(*planner).nextUntriedKind,     // every kind of fault once, before any depth
-		(*planner).nextSituation,       // the costly situations that no run has had
+		(*planner).nextLongPartition,   // for a store that does not say when it detects a fault
 		(*planner).nextOldFailure,
 		(*planner).nextFollowUp, // of something that a checker had to allow
 		(*planner).nextDraw,     // the pattern and the faults that were tried least

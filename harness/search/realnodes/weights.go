@@ -11,39 +11,29 @@ import (
 
 // A patternStrategy has the patterns for one class of stores.
 type patternStrategy struct {
-	// opening lists the first patterns, in order. [planner.nextUntriedKind] inserts rounds after
-	// the first.
+	// opening lists the first patterns, in order. Every hunt begins with the first of them, whatever
+	// earlier hunts have run. [planner.nextUntriedKind] inserts rounds after it.
 	opening []*faultPattern
-	// openingWithBaseline lists the patterns with which every hunt with a baseline begins. The
-	// replays that confirm a regression take minutes, so the patterns that find most bugs must come
-	// early.
-	openingWithBaseline []*faultPattern
-	weights             map[*faultPattern]float64 // for the draws after the opening; default 2
+	weights map[*faultPattern]float64 // for the draws after the opening; default 2
 }
 
 var (
 	// repairingStoreStrategy is for stores whose replicas may differ until they are repaired. Most
-	// of their published bugs need a replica that is behind, or moving data.
+	// of their published bugs need a replica that is behind, as in episodes, or moving data.
 	repairingStoreStrategy = patternStrategy{
-		opening: []*faultPattern{
-			inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern,
-			lastingFaults, shortFaultsPattern,
-		},
-		openingWithBaseline: []*faultPattern{staleReplicasPattern, inTurn},
+		opening: []*faultPattern{inTurn, movingDataPattern, rapidRestartsPattern},
 		weights: map[*faultPattern]float64{
-			inTurn: 4, movingDataPattern: 4, staleReplicasPattern: 4, rapidRestartsPattern: 4, lastingFaults: 4,
-			damagedFilesPattern: 1, farBehindPattern: 1,
+			inTurn: 8, movingDataPattern: 4, rapidRestartsPattern: 4, damagedFilesPattern: 1,
 		},
 	}
 	// nonRepairingStoreStrategy is for all other stores, whose bugs are mostly in the recovery from
 	// a crash.
 	nonRepairingStoreStrategy = patternStrategy{
 		opening: []*faultPattern{
-			rapidRestartsPattern, movingDataPattern, rapidRestartsPattern, inTurn, rapidRestartsPattern, lastingFaults,
+			rapidRestartsPattern, movingDataPattern, rapidRestartsPattern, inTurn, rapidRestartsPattern,
 		},
-		openingWithBaseline: []*faultPattern{rapidRestartsPattern},
 		weights: map[*faultPattern]float64{
-			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, farBehindPattern: 1,
+			rapidRestartsPattern: 8, inTurn: 5, damagedFilesPattern: 1,
 		},
 	}
 )
@@ -53,14 +43,6 @@ func (p *planner) strategy() patternStrategy {
 		return repairingStoreStrategy
 	}
 	return nonRepairingStoreStrategy
-}
-
-// firstPatterns returns the patterns with which every hunt begins, whatever earlier hunts have run.
-func (p *planner) firstPatterns() []*faultPattern {
-	if p.comparison != nil {
-		return p.strategy().openingWithBaseline
-	}
-	return p.strategy().opening[:1]
 }
 
 func (s patternStrategy) weight(pt *faultPattern) float64 { return cmp.Or(s.weights[pt], 2) }
@@ -98,9 +80,8 @@ var patternWeightOverrides = map[*faultPattern]map[string]float64{
 
 // Further weights. The alternative to each has the weight 1.
 const (
-	mixedWeight           = 8   // all workloads at once
-	unmixableWeight       = 3   // a workload that can only run alone
-	smallestClusterWeight = 1.5 // the smallest cluster, for the patterns that may use it
+	mixedWeight     = 8 // all workloads at once
+	unmixableWeight = 3 // a workload that can only run alone
 )
 
 // One in so many rounds is of a special kind.
