@@ -24,6 +24,7 @@ const (
 type keyReader struct {
 	*phase
 	reader         harness.ReplicaReader
+	timeLimit      time.Duration // of all its reads
 	roundFirstLine int           // the index of the first line of the current round
 	answers        *roundAnswers // of this round
 	rand           *rand.Rand    // orders repeated reads
@@ -49,11 +50,16 @@ type keyReader struct {
 // or the deadline has passed. It returns a [harness.Flaw] if keys were still converging at the
 // deadline. It returns only journal errors.
 func (r *phase) readUntilConverged(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.opts.finalReadsLimit(len(r.load.Keys)))
+	limit := r.opts.finalReadsLimit(len(r.load.Keys))
+	if r.HasGivenUp() && r.opts.Observed { // the run cannot be valid, and many keys may lack a quorum
+		limit = min(limit, r.opts.ConvergeLimit+r.opts.EqualLimit)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
 	f := &keyReader{
-		phase: r, reader: reader, rand: r.opts.Stream("final reads"),
+		phase: r, timeLimit: limit, reader: reader, rand: r.opts.Stream("final reads"),
 		clients: make(map[harness.NodeID]Client),
 	}
 	defer func() {
@@ -162,8 +168,7 @@ func (f *keyReader) awaitValuesConverged(
 }
 
 func (f *keyReader) recordUnreadKeys(count int) {
-	f.AddProblem(doubt.NotServing,
-		"%d keys were not read on their replicas within %v", count, f.opts.finalReadsLimit(len(f.load.Keys)))
+	f.AddProblem(doubt.NotServing, "%d keys were not read on their replicas within %v", count, f.timeLimit)
 }
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
