@@ -66,21 +66,30 @@ func (s *scheduler) runEpisode(ctx context.Context) {
 	for _, step := range s.opts.Episode.Steps(s.recording.Plan.Schedule) {
 		switch {
 		case step.Action == episode.Heal:
-			e.heal(ctx, step.Fault.ID)
+			e.heal(ctx, step)
 		case e.hasEnded(ctx):
 		case step.Action == episode.Inject:
 			e.inject(ctx, step.Fault)
 		case step.Action == episode.AwaitDetection:
-			e.handleResultsUntil(ctx, e.lastChange+e.detectionTime(), func() bool { return e.hasEnded(ctx) })
+			e.awaitDetection(ctx)
 		default:
 			e.sendRound(ctx, step.Round)
 		}
 	}
+
+	e.awaitFaultActions(ctx, noDeadline, nil)
 	e.faultActions.Wait()
 }
 
 func (e *episodeRun) hasEnded(ctx context.Context) bool {
 	return e.err != nil || ctx.Err() != nil || e.recoveries.shouldEndLoad() || e.recoveries.loadEndedAt.Load() != nil
+}
+
+func (e *episodeRun) awaitDetection(ctx context.Context) {
+	if len(e.active) == 0 && len(e.unfinished) > 0 {
+		e.awaitFaultActions(ctx, noDeadline, nil)
+	}
+	e.handleResultsUntil(ctx, e.lastChange+e.detectionTime(), func() bool { return e.hasEnded(ctx) })
 }
 
 // detectionTime has a margin, because requests that begin too early would wait for their timeouts.
@@ -120,8 +129,8 @@ func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
 
 // heal heals a fault, if it has begun. After the last active fault, it waits for all nodes that are
 // still starting.
-func (e *episodeRun) heal(ctx context.Context, id string) {
-	i := slices.IndexFunc(e.active, func(f *episodeFault) bool { return f.ID == id })
+func (e *episodeRun) heal(ctx context.Context, step episode.Step) {
+	i := slices.IndexFunc(e.active, func(f *episodeFault) bool { return f.ID == step.Fault.ID })
 	if i < 0 {
 		return
 	}
@@ -134,7 +143,9 @@ func (e *episodeRun) heal(ctx context.Context, id string) {
 	}
 
 	deadline := noDeadline
-	if slices.ContainsFunc(others, mayKeepNodesFromServing) {
+	if step.OverlapsNext() {
+		deadline = e.now() + faultActionPollEvery
+	} else if slices.ContainsFunc(others, mayKeepNodesFromServing) {
 		deadline = e.now() + max(restartWaitUnderFaultMin, 2*e.detectionTime())
 	}
 	e.runFaultAction(ctx, deadline, func() {
@@ -147,8 +158,7 @@ func mayKeepNodesFromServing(f harness.Fault) bool { return !f.Does(harness.Skew
 // noDeadline is later than the end of any run. Fault actions have time limits of their own.
 const noDeadline = 100 * 365 * 24 * time.Hour
 
-// runFaultAction begins an action, and waits for it until the deadline. Once no fault is active, it
-// also waits for the earlier actions.
+// runFaultAction begins an action, and waits for it until the deadline.
 func (e *episodeRun) runFaultAction(ctx context.Context, deadline time.Duration, do func()) {
 	action := new(faultAction)
 	e.unfinished = append(e.unfinished, action)
@@ -157,7 +167,11 @@ func (e *episodeRun) runFaultAction(ctx context.Context, deadline time.Duration,
 		do()
 		action.endedAt.Store(int64(e.now()))
 	})
+	e.awaitFaultActions(ctx, deadline, action)
+}
 
+// awaitFaultActions waits for one action while a fault is active, and otherwise for all.
+func (e *episodeRun) awaitFaultActions(ctx context.Context, deadline time.Duration, action *faultAction) {
 	e.handleResultsUntil(ctx, deadline, func() bool {
 		// An action that ends at this instant does not count yet, so that a simulation repeats.
 		e.unfinished = slices.DeleteFunc(e.unfinished, func(a *faultAction) bool {

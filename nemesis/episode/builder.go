@@ -152,10 +152,12 @@ func (b *builder) failWrites(nodes group) {
 	b.heal(kill)
 }
 
+// fillDisks sends its last writes while the disks have room again, and the nodes have yet to restart.
 func (b *builder) fillDisks(nodes group) {
 	disk := b.injectDiskFault(harness.DiskFull, harness.DiskFault{Full: true}, nodes)
 	b.useFaultyDisks()
 	b.heal(disk)
+	b.send(faultRound)
 }
 
 func (b *builder) wipe(nodes group) {

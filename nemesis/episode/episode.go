@@ -34,13 +34,19 @@ const (
 	AwaitDetection               // the nodes get the time to detect the last injection or heal
 )
 
-// A Step begins when the step before it has ended.
+// A Step begins when the step before it has ended, unless that step [Step.OverlapsNext].
 type Step struct {
 	Action Action
 	Fault  harness.Fault // to inject or to heal
 	Round  int           // to send: its index in [Episode.Rounds]
 
 	at time.Duration
+}
+
+// OverlapsNext reports whether the next step begins at once. That is so for the heal of a full disk:
+// it lets a node run for a while before it restarts, so that writes follow one that was cut short.
+func (s Step) OverlapsNext() bool {
+	return s.Action == Heal && s.Fault.Disk != nil && s.Fault.Disk.Full
 }
 
 // rowsPerVariant says how the combinations of different second faults interleave: the next
