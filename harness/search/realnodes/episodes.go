@@ -14,8 +14,12 @@ import (
 // allEpisodes is the value of --episode with which a hunt runs every episode, and nothing else.
 const allEpisodes = "all"
 
-// episodeClustersMax is how many clusters run episodes beside the other rounds.
-const episodeClustersMax = 2
+const (
+	// episodeClustersMax is how many clusters run episodes beside the other rounds.
+	episodeClustersMax = 2
+	// quickEpisodeMax is about twice what an episode of a light store takes on an idle machine.
+	quickEpisodeMax = 25 * time.Second
+)
 
 // episodeCountKey is the name under which the planner counts an episode's runs.
 func episodeCountKey(name string) string { return "episode " + name }
@@ -89,16 +93,25 @@ func (p *planner) nextEpisode() (round, bool) {
 	return r, true
 }
 
-// hasTimeForEpisode reports whether an episode that begins now is likely to end within the budget.
-func (p *planner) hasTimeForEpisode() bool {
-	var times []time.Duration
+// episodeTimes returns how long the hunt's episodes have taken, in order.
+func (p *planner) episodeTimes() (times []time.Duration) {
 	for _, e := range p.log {
 		if e.Round.Purpose == forEpisode && e.Finding != nil && !e.Finding.EndedEarly {
 			times = append(times, e.Took)
 		}
 	}
+	return times
+}
 
-	needed := cmp.Or(median(times), runEndTime+2*p.offer.Notice)
+// wasLastEpisodeQuick reports whether the machine copes with its clusters, even if it is never idle.
+func (p *planner) wasLastEpisodeQuick() bool {
+	times := p.episodeTimes()
+	return len(times) > 0 && times[len(times)-1] <= quickEpisodeMax
+}
+
+// hasTimeForEpisode reports whether an episode that begins now is likely to end within the budget.
+func (p *planner) hasTimeForEpisode() bool {
+	needed := cmp.Or(median(p.episodeTimes()), runEndTime+2*p.offer.Notice)
 	return p.hasSeed && !p.stoppedByFailFast() &&
 		(p.timeLeft()-p.replayAndShrinkReserve() > needed || p.runsOnlyEpisodes() && p.needsSeedForVerdict())
 }
@@ -107,10 +120,8 @@ func (p *planner) hasTimeForEpisode() bool {
 // then take turns with the other rounds, and get two fifths of the time.
 func (p *planner) nextOverdueEpisode() (round, bool) {
 	var spent time.Duration
-	for _, e := range p.log {
-		if e.Round.Purpose == forEpisode {
-			spent += e.Took
-		}
+	for _, took := range p.episodeTimes() {
+		spent += took
 	}
 
 	if p.firstDraw || 5*spent > 2*p.elapsed || slices.ContainsFunc(p.running, round.isEpisode) {
@@ -132,16 +143,12 @@ func (h *Hunt) scheduleEpisode(ctx context.Context) {
 }
 
 // hasRoomForEpisode reports whether a further episode may run. The longer rounds would soon take all
-// idle time. So once the machine has had room for episodes, they keep one cluster, and get all of
-// theirs if the store is light enough to restart quickly.
+// idle time, so once the machine has had room for episodes, they keep one cluster.
 func (h *Hunt) hasRoomForEpisode() bool {
 	running := len(h.episodeClusters.busy)
-	switch {
-	case running == episodeClustersMax:
-		return false
-	case h.episodeClusters.hasBeenUsed && (running == 0 || h.planner.restartsQuickly()):
+	if running == 0 && h.episodeClusters.hasBeenUsed {
 		return !slices.ContainsFunc(roundsOf(h.running), round.needsWholeMachine) &&
 			h.clusters.capacity.hasMemoryForCluster()
 	}
-	return h.mayRunBesideOthers()
+	return running < episodeClustersMax && h.mayRunBesideOthers()
 }

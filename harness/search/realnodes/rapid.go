@@ -58,18 +58,16 @@ func (h *Hunt) hasRoomForExtraCluster() bool {
 }
 
 // mayRunBesideOthers reports whether the running rounds allow a further one. The store must have
-// answered in each run, because a start takes the processors, and may fail. Episodes that have all
-// their clusters leave no time idle, and must then share it.
+// answered in each run, because a start takes the processors, and may fail. Episodes leave no time
+// idle, so their speed then shows whether the machine has room.
 func (h *Hunt) mayRunBesideOthers() bool {
 	capacity := &h.clusters.capacity
 	capacity.measure()
-	sharesTime := len(h.episodeClusters.busy) == episodeClustersMax && capacity.hasMemoryForCluster()
+	hasRoom := capacity.hasIdleShare(idleShareForExtraCluster) ||
+		len(h.episodeClusters.busy) > 0 && h.planner.wasLastEpisodeQuick() && capacity.hasMemoryForCluster()
 
-	blocks := func(a *attempt) bool {
-		return a.round.needsWholeMachine() || !a.observer.answered.Load() && !(sharesTime && a.round.isEpisode())
-	}
-	return h.offer.StartsNodes && h.Workers == 0 && !slices.ContainsFunc(h.running, blocks) &&
-		(sharesTime || capacity.hasIdleShare(idleShareForExtraCluster))
+	blocks := func(a *attempt) bool { return a.round.needsWholeMachine() || !a.observer.answered.Load() }
+	return h.offer.StartsNodes && h.Workers == 0 && hasRoom && !slices.ContainsFunc(h.running, blocks)
 }
 
 // nextSpareTimeRound is the source of the rounds that run beside a seed of the search. It leaves out
