@@ -2,6 +2,7 @@ package huntreport
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -28,5 +29,29 @@ func TestValidHuntSaysWhatItHasLeftOut(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, huntPage{r}.Scope()[1:]); diff != "" {
 		t.Errorf("the lines after the count of runs (-want +got):\n%s", diff)
+	}
+}
+
+func TestShortHuntSaysWhatBudgetItsFaultsNeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*hunt.Result)
+		want   time.Duration
+	}{
+		"one of three kinds":    {func(*hunt.Result) {}, 4 * time.Minute},
+		"longer than planned":   {func(r *hunt.Result) { r.Took = 150 * time.Second }, 8 * time.Minute},
+		"ended early":           {func(r *hunt.Result) { r.Took = 20 * time.Second }, 0},
+		"busy with its failure": {func(r *hunt.Result) { r.Tally.Found = 1 }, 0},
+		"only episodes":         {func(r *hunt.Result) { r.Plan.OnlyEpisodes = true }, 0},
+		"every kind":            {func(r *hunt.Result) { r.Plan.Offered = []string{"fault kill"} }, 0},
+	} {
+		r := hunt.Result{Took: 50 * time.Second, Plan: hunt.Plan{
+			Budget: time.Minute, Offered: []string{"fault crash", "fault kill", "fault clock"},
+		}}
+		r.Tally.Tried = map[string]hunt.Row{"fault kill": {Runs: 3}}
+		c.change(&r)
+
+		if got := (huntPage{r}).budgetForAllFaultKinds(); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
 	}
 }
