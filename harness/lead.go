@@ -10,13 +10,10 @@ type Lead struct {
 	// what tells it from other leads of its kind, such as the place of an error; optional
 	Site string        `json:"site,omitempty"`
 	At   time.Duration `json:"at,omitempty"` // since the load began; 0 if it is not known
-	// the id of the fault that has caused it; optional
-	Fault string `json:"fault,omitempty"`
 }
 
 // Kinds of leads.
 const (
-	LeadLostCopy     = "lost-copy"     // a replica lost a write in a crash
 	LeadShortOutage  = "short-outage"  // an outage that may have been a slow failover
 	LeadSlowRecovery = "slow-recovery" // a restart took much longer than the others
 	LeadLoggedError  = "logged-error"  // a node logged an exception, and went on

@@ -51,8 +51,6 @@ type replicasCheck struct {
 	examples  map[string]*finding.Collector // by workload, see [sampledKey.workload]
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
-	// the first crash of each kind of fault in which a copy has lost a write
-	lossyCrashes []harness.Fault
 
 	durabilityDoubts []string // why the claim of durable replicas could not be decided
 
@@ -104,14 +102,6 @@ func (c *replicasCheck) report(k *sampledKey, kind string, rank int, explain fun
 	}
 	c.examples[k.workload()].Add(kind, rank, explain)
 	c.found.Add(kind, rank, explain)
-}
-
-// lostCopyLeads returns a lead for each kind of crash, because each loses writes for its own reasons.
-func (c *replicasCheck) lostCopyLeads(text string) (leads []harness.Lead) {
-	for _, f := range c.lossyCrashes {
-		leads = append(leads, harness.Lead{Kind: harness.LeadLostCopy, Text: text, Fault: f.ID})
-	}
-	return leads
 }
 
 func (c *replicasCheck) reportIfClaimed(
@@ -248,9 +238,6 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
 			if a.advice != "" && c.hasUserClaims() {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
-			}
-			if a.kind == ForgottenWrite && c.hasUserClaims() {
-				f.Leads = c.lostCopyLeads(text)
 			}
 		}
 	}

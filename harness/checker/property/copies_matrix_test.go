@@ -2,7 +2,6 @@ package property_test
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -208,33 +207,5 @@ func TestReplicaMatrix(t *testing.T) {
 				})
 			})
 		}
-	}
-}
-
-func TestLostCopyAmongRapidKillsLeadsToItsOwnKill(t *testing.T) {
-	var kills []harness.Fault
-	for i := range 6 { // the last but one ends at forgetsAt
-		stop := forgetsAt + time.Duration(i-4)*400*time.Millisecond
-		kills = append(kills, harness.Fault{
-			ID: fmt.Sprint("f", i+1), Kind: "kill", Name: "one", Nodes: []harness.NodeID{"n3"},
-			Start: stop - 50*time.Millisecond, Stop: stop,
-		})
-	}
-
-	for defect, want := range map[string][]string{"none": nil, "forgets": {"f5"}} {
-		synctest.Test(t, func(t *testing.T) {
-			var got []string
-			for _, f := range runReplicated(t, []string{"unique", "eventual", "n,owners"}, defect, kills...).Findings {
-				for _, lead := range f.Leads {
-					if lead.Kind == harness.LeadLostCopy {
-						got = append(got, lead.Fault)
-					}
-				}
-			}
-
-			if !slices.Equal(got, want) {
-				t.Errorf("%s: copies were lost in the faults %q, want %q", defect, got, want)
-			}
-		})
 	}
 }

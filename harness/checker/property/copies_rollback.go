@@ -117,10 +117,6 @@ func (c *replicasCheck) reportLosses() {
 		case !c.mayLossHaveOtherCause(l):
 			c.durabilityCases.Violate()
 			c.reportIfClaimed(l.key, ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
-			crash := l.restarts[0].Fault
-			if !slices.ContainsFunc(c.lossyCrashes, func(f harness.Fault) bool { return f.Kind == crash.Kind }) {
-				c.lossyCrashes = append(c.lossyCrashes, crash)
-			}
 		case c.terms.DurableReplicas:
 			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
 				"crash, but the store also undoes writes of that key without a crash"}

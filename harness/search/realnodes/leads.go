@@ -10,9 +10,6 @@ import (
 	"cartwheel/harness/checker/uptime"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/nemesis"
-	"cartwheel/nemesis/schedule"
-	"cartwheel/workloads/kv"
 )
 
 // A lead is something that a run has noted but must allow. It gets one follow-up: the run that
@@ -21,14 +18,9 @@ type lead struct {
 	hunt.Lead
 	Kind     string `json:"kind"`
 	Workload string `json:"workload"`
-	// The fault that has caused the lead, or the last one before it.
+	// The last fault before the lead.
 	FaultKind string `json:"fault_kind,omitempty"`
 	FaultName string `json:"fault_name,omitempty"`
-	// Of a lost copy: that fault on all nodes, the time without faults before it, and the size of its
-	// cluster, see [engine.Test].
-	OnAllNodes *harness.Fault `json:"on_all_nodes,omitempty"`
-	Gap        time.Duration  `json:"gap,omitempty"`
-	Nodes      int            `json:"nodes,omitempty"`
 
 	Day string `json:"day,omitempty"` // on which the state has taken it
 }
@@ -85,9 +77,6 @@ func (p *planner) recordLeads(e *logEntry, res harness.Result) {
 		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.followUpCountKey()] > 0:
 		case len(same) == 0:
 			e.Leads = append(e.Leads, l)
-			if f := l.OnAllNodes; f != nil && !hasFollowUp(l) {
-				l.Text += fmt.Sprintf("; to follow it up, let the hunt inject %v", namedFault{f.Kind, f.Name})
-			}
 			e.Finding.Record.Leads = append(e.Finding.Record.Leads, l.Lead)
 		case hasFollowUp(l) && !slices.ContainsFunc(same, hasFollowUp):
 			e.Leads = append(e.Leads, l)
@@ -100,19 +89,13 @@ func newLead(found harness.Lead, r round, res harness.Result) lead {
 		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relativeRunPath(res.Dir),
 	}}
 
-	var lastHeal time.Duration
 	for _, f := range res.Faults {
-		began := f.Evidence.Began()
-		if f.Fault.ID == found.Fault && found.Fault != "" || 0 < f.Evidence.Injected && began <= found.At {
-			l.FaultKind, l.FaultName, l.Gap = f.Fault.Kind, f.Fault.Name, began-lastHeal
+		if 0 < f.Evidence.Injected && f.Evidence.Began() <= found.At {
+			l.FaultKind, l.FaultName = f.Fault.Kind, f.Fault.Name
 		}
-		lastHeal = max(lastHeal, f.Evidence.Healed)
 	}
 
-	if l.Kind == harness.LeadLostCopy {
-		l.OnAllNodes, l.Nodes = faultOnAllNodes(res, found.Fault), r.Nodes
-	}
-	if l.needsLongerFault() || l.OnAllNodes != nil {
+	if l.needsLongerFault() {
 		l.Name += " under " + l.FaultKind
 	}
 	return l
@@ -124,23 +107,9 @@ func (l lead) needsLongerFault() bool {
 
 // faultsForLead returns the faults that follow up a lead. There are none if the hunt lacks them.
 func (p *planner) faultsForLead(l lead) faultSelection {
-	s, offered := faultSelection{faultPattern: inTurn}, expandFaultChoices(p.offer.Faults)
-	wanted := func(f namedFault) bool {
-		return f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "")
-	}
-
-	if l.Kind == harness.LeadLostCopy { // no replica is left to hide the loss
-		wanted = func(f namedFault) bool { return f == namedFault{nemesis.KillKind, "all"} }
-		if f := l.OnAllNodes; f != nil {
-			wanted = func(other namedFault) bool { return other == namedFault{f.Kind, f.Name} }
-		}
-		if p.offer.StartsNodes {
-			s.faultPattern = rapidRestartsPattern
-		}
-	}
-
-	for _, f := range shuffledCopy(p.rand, offered) {
-		if wanted(f) && s.canAdd(f) {
+	s := faultSelection{faultPattern: inTurn}
+	for _, f := range shuffledCopy(p.rand, expandFaultChoices(p.offer.Faults)) {
+		if f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "") && s.canAdd(f) {
 			s = s.withFault(f)
 		}
 	}
@@ -151,9 +120,7 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 	r := p.newRound(forLead)
 	r.About, r.Form, r.Workload = l.Name, plainData, l.Workload
 	r.Choices[l.followUpCountKey()]++
-	if l.Kind == harness.LeadLostCopy && slices.Contains(p.offer.Workloads, kv.Unique) {
-		r.Workload = kv.Unique
-	} else if !p.offersWorkloads(r) {
+	if !p.offersWorkloads(r) {
 		r.Workload = joinWorkloads(p.chooseWorkloads(s.faultPattern))
 	}
 	if l.needsLongerFault() {
@@ -163,29 +130,7 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 	}
 
 	p.fillRound(&r, s, r.workloads())
-	if l.OnAllNodes != nil {
-		r.repeatOnAllNodes(l)
-		if p.userChoices.Nodes == 0 {
-			r.useClusterSize(l.Nodes, p.offer)
-		}
-	}
 	return r
-}
-
-// repeatOnAllNodes fills the round with the fault of a lead. Each repeat comes as long after a restart
-// as the lead's fault did, because a store may be at risk only while its log is new, or only later.
-func (r *round) repeatOnAllNodes(l lead) {
-	const repeatsMin, gapMin, gapMax = 4, 500 * time.Millisecond, 10 * time.Second
-
-	f, gap := *l.OnAllNodes, min(max(l.Gap, gapMin), gapMax).Round(time.Millisecond)
-	for f.Stop = 0; len(r.Faults) < repeatsMin || f.Stop+gap < r.Time; {
-		f.Start = f.Stop + gap
-		f.Stop = f.Start + briefOutage
-		r.Faults = append(r.Faults, f)
-	}
-
-	r.Faults, r.Time = schedule.Merge(r.Faults), f.Stop+time.Second
-	r.FaultsUntil = max(r.FaultsUntil, 2*r.Time)
 }
 
 // slowRecoveryLeads returns a lead for the slowest restart of a run, if it missed the startup limit

@@ -8,20 +8,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
-
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/nemesis/schedule"
 )
 
 func TestLeadGetsOneTrial(t *testing.T) {
 	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
 	paused.Evidence.Injected = time.Second
 	for kind, want := range map[string]string{
-		harness.LeadLostCopy:    "unique under kill=all, for a lead",
 		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
 		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
 	} {
@@ -91,27 +87,11 @@ func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
 	o := testOffer(true)
 	o.Faults = []launch.FaultChoice{{Kind: "power", Names: []string{"one"}, NeedsNames: true}}
 	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
-	lost := []harness.Lead{{Kind: harness.LeadLostCopy}, {Kind: harness.LeadLostCopy}}
-	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
+	logged := []harness.Lead{{Kind: harness.LeadLoggedError}, {Kind: harness.LeadLoggedError}}
+	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: logged}}})
 	p.passSeed()
 	if r := p.passSeed(); len(noted) != 1 || r.About != "" {
 		t.Errorf("%v, then a trial for %q; want one lead, and no trial", noted, r.About)
-	}
-}
-
-func TestOpenLeadNamesTheFaultThatItNeeds(t *testing.T) {
-	o := testOffer(true)
-	o.Faults = []launch.FaultChoice{{Kind: "kill", Names: []string{"terminate"}, NeedsNames: true}}
-	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
-
-	shutdown := harness.Fault{ID: "f1", Kind: "kill", Name: "terminate", Nodes: []harness.NodeID{"n1"}}
-	noted := p.withLeadsOf(harness.Result{
-		Faults:   []harness.FaultRecord{{Fault: shutdown}},
-		Findings: []harness.Finding{{Leads: []harness.Lead{{Kind: harness.LeadLostCopy, Fault: "f1", Text: "lost"}}}},
-	})
-
-	if want := "lost; to follow it up, let the hunt inject kill=all"; len(noted) != 1 || noted[0].Text != want {
-		t.Errorf("got %+v, want one lead with the text %q", noted, want)
 	}
 }
 
@@ -155,53 +135,4 @@ func TestOpenLeadReachesTheNextNight(t *testing.T) {
 				l, state.Leads, out)
 		}
 	})
-}
-
-func TestLostCopyIsFollowedUpWithItsOwnFaultOnAllNodes(t *testing.T) {
-	nodes, point := []harness.NodeID{"n1", "n2", "n3"}, &harness.Point{Call: "write", File: "*.log"}
-	for name, c := range map[string]struct {
-		lost harness.Fault
-		want harness.Fault
-	}{
-		"kill":  {harness.Fault{Kind: "kill", Name: "one"}, harness.Fault{Kind: "kill", Name: "all"}},
-		"power": {harness.Fault{Kind: "power", Name: "one", Tear: 7}, harness.Fault{Kind: "power", Name: "all", Tear: 7}},
-		"shutdown": {
-			harness.Fault{Kind: "kill", Name: "terminate", Signal: "TERM"},
-			harness.Fault{Kind: "kill", Name: "all", Signal: "TERM"},
-		},
-		"crash point": {
-			harness.Fault{Kind: "crash", Name: "call", Point: point}, harness.Fault{Kind: "crash", Name: "all", Point: point},
-		},
-		"power loss at a point": {
-			harness.Fault{Kind: "crash", Name: "power", Point: point},
-			harness.Fault{Kind: "crash", Name: "power-all", Point: point},
-		},
-	} {
-		c.lost.ID, c.lost.Nodes = "f2", nodes[:1]
-		res := harness.Result{
-			Plan: harness.Plan{Nodes: nodes},
-			Faults: []harness.FaultRecord{
-				{Fault: harness.Fault{ID: "f1", Kind: "pause"}, Evidence: harness.Evidence{Injected: 1, Healed: time.Second}},
-				{Fault: c.lost, Evidence: harness.Evidence{Injected: 3 * time.Second}},
-				{Fault: harness.Fault{ID: "f3", Kind: "pause"}, Evidence: harness.Evidence{Injected: 9 * time.Second}},
-			},
-			Findings: []harness.Finding{{Leads: []harness.Lead{{Kind: harness.LeadLostCopy, Fault: "f2"}}}},
-		}
-
-		p := newTestPlanner(sampleStores()["raft"], engine.Test{}, 0, persistentState{})
-		p.withLeadsOf(res)
-		r, _ := p.nextFrom(0, nil, (*planner).nextFollowUp)
-		if err := schedule.Validate(r.Faults, nodes, r.Time); err != nil || len(r.Faults) < 4 || r.Workload != "unique" {
-			t.Fatalf("%s: got %+v (%v), want a valid schedule that repeats the fault under unique", name, r, err)
-		}
-
-		var healed time.Duration
-		for _, f := range r.Faults {
-			c.want.ID, c.want.Nodes, c.want.Start, c.want.Stop = f.ID, nodes, healed+2*time.Second, f.Stop
-			if diff := cmp.Diff(c.want, f); diff != "" {
-				t.Errorf("%s: fault %s (-want +got):\n%s", name, f.ID, diff)
-			}
-			healed = f.Stop
-		}
-	}
 }

@@ -24,7 +24,7 @@ const (
 const (
 	lightRate            = 50  // for rapid faults
 	usualRate            = 200 // about the default of a workload
-	bulkRate             = 300 // for a replica that falls far behind
+	bulkRate             = 300 // for a crash that loses only the writes of a moment
 	heavyRate            = 500
 	saturatingRate       = 20_000 // more than the clients of one round can reach
 	roundTime            = 20 * time.Second
@@ -188,7 +188,7 @@ func (p *planner) drawLightTraffic(r *round) {
 		setDefault(&r.Writes, 80)
 	}
 
-	if slices.Contains(parseFaultList(r.Nemesis), crashDegraded) { // only the writes of a moment can be lost
+	if slices.Contains(parseFaultList(r.Nemesis), crashDegraded) {
 		setDefault(&r.Rate, min(bulkRate, p.rateMax))
 	}
 
