@@ -2,6 +2,8 @@ package engine
 
 import (
 	"cmp"
+	"maps"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -19,24 +21,37 @@ func (t *Test) useEpisode(hasFaults bool) (*episode.Episode, error) {
 		return nil, Invalidf("%w", err)
 	}
 
-	var p Problems
-	refuse := func(flag string, isSet bool) {
-		p.Require(!isSet, "the episode %s has its own faults and requests: remove %s", e.Name, flag)
-	}
-	refuse("--fault-time", t.FaultTime != 0)
-	refuse("--gap-time", t.GapTime != 0)
-	refuse("--overlap", t.Overlap != "")
-	refuse("--upgrade-from", t.UpgradeFrom != "")
-	refuse("--keys", t.Keys != 0)
-	refuse("--writes", t.Writes != 0)
-
+	conflicts := t.FlagsThatExcludeEpisodes()
 	if !hasFaults && t.Schedule == "" {
-		refuse("--nemesis", t.Nemesis != "" && t.Nemesis != e.Nemesis())
-		refuse("--time", t.Time != 0 && t.Time != e.Length())
+		conflicts = append(conflicts, flagsThatAreSet(map[string]bool{
+			"--nemesis": t.Nemesis != "" && t.Nemesis != e.Nemesis(),
+			"--time":    t.Time != 0 && t.Time != e.Length(),
+		})...)
+	}
+	if len(conflicts) > 0 {
+		return nil, Invalidf("the episode %s has its own faults and requests: remove %s",
+			e.Name, strings.Join(conflicts, ", "))
 	}
 
 	t.Name, t.Nemesis, t.Time = cmp.Or(t.Name, e.Name), cmp.Or(t.Nemesis, e.Nemesis()), cmp.Or(t.Time, e.Length())
-	return &e, p.Err()
+	return &e, nil
+}
+
+// FlagsThatExcludeEpisodes returns the flags of the test that shape its faults or its requests in a way
+// that no episode allows.
+func (t Test) FlagsThatExcludeEpisodes() []string {
+	return flagsThatAreSet(map[string]bool{
+		"--fault-time":   t.FaultTime != 0,
+		"--gap-time":     t.GapTime != 0,
+		"--overlap":      t.Overlap != "",
+		"--upgrade-from": t.UpgradeFrom != "",
+		"--keys":         t.Keys != 0,
+		"--writes":       t.Writes != 0,
+	})
+}
+
+func flagsThatAreSet(isSet map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(isSet)), func(flag string) bool { return !isSet[flag] })
 }
 
 // adaptToEpisode removes from a workload what needs a steady load. It returns an error if the workload

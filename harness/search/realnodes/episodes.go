@@ -3,7 +3,6 @@ package realnodes
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -29,9 +28,7 @@ func (p *planner) runsOnlyEpisodes() bool { return p.userChoices.Episode != "" }
 // possibleEpisodes returns the episodes that the store supports and the user allows.
 func (p *planner) possibleEpisodes() []episode.Episode {
 	user, offered := p.userChoices, expandFaultChoices(p.offer.Faults)
-	shapesRuns := user.Time+user.FaultTime+user.GapTime > 0 || user.Keys+user.Writes > 0 ||
-		user.Overlap+user.UpgradeFrom != ""
-	if shapesRuns || p.episodeWorkload() == "" {
+	if user.Time > 0 || len(user.FlagsThatExcludeEpisodes()) > 0 || p.episodeWorkload() == "" {
 		return nil
 	}
 
@@ -53,13 +50,11 @@ func (p *planner) checkEpisodeChoice() error {
 		return engine.Invalidf("%w", err)
 	}
 	if name != "" && len(p.possibleEpisodes()) == 0 {
-		return engine.Invalidf("--episode %s: %w", name, errNoEpisode)
+		return engine.Invalidf("--episode %s: no such episode is possible in this hunt; docs/reference/EPISODES.md "+
+			"says which nodes, faults, workloads and flags they need", name)
 	}
 	return nil
 }
-
-var errNoEpisode = errors.New("no such episode is possible in this hunt; docs/reference/EPISODES.md " +
-	"says which nodes, faults, workloads and flags they need")
 
 // episodeWorkload returns the workload with the most functions among those that have episodes, or "".
 func (p *planner) episodeWorkload() string {

@@ -99,10 +99,11 @@ var (
 	rapidFaultsPattern = &faultPattern{
 		name: "rapid faults",
 		accepts: func(f namedFault) bool {
+			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
 			waitsLong := f == namedFault{nemesis.CrashKind, "cleanup"}
 			needsFallbackNodes := f == namedFault{nemesis.PartitionKind, harness.PreferenceList}
 			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) &&
-				!f.repeats() && !waitsLong && !needsFallbackNodes
+				!repeats && !waitsLong && !needsFallbackNodes
 		},
 		kindsMax:       math.MaxInt,
 		namesMax:       3,
@@ -216,11 +217,6 @@ func (f namedFault) damagesFiles() bool { return nemesis.DamagesFiles(f.kind, f.
 
 func (f namedFault) enumeratesPoints() bool {
 	return f == crashEach || f == crashDegraded || f == crashRecovery
-}
-
-// repeats reports whether the fault consists of several, which need their time.
-func (f namedFault) repeats() bool {
-	return f.isSequence() || f.name == "stutter" || f.name == "flapping"
 }
 
 // A faultSelection says which faults a round has, and how they are arranged.

@@ -24,7 +24,7 @@ func (p *planner) shortcutRound(s suspect, narrow round) (_ round, ok bool) {
 	}
 
 	f := *s.OnAllNodes
-	f.Start, f.Stop, f.On = narrowLoadMargin, narrowLoadMargin+briefOutage, nil
+	f.Start, f.Stop = narrowLoadMargin, narrowLoadMargin+briefOutage
 
 	r := narrow
 	r.Faults, r.Time, r.IsShortcut = []harness.Fault{f}, f.Stop+time.Second, true
@@ -57,10 +57,6 @@ func faultOnAllNodes(res harness.Result, id string) *harness.Fault {
 		all.Name = "power-all"
 	} else if (namedFault{f.Kind, f.Name}) == crashEach { // its point may need the hooks
 		all.Name = f.Name
-	}
-	if f.On != nil && f.On.Event != "" { // the other triggers need a further fault
-		all.On = new(*f.On)
-		all.On.SameNode = false
 	}
 	return all
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
@@ -92,6 +94,33 @@ func TestShortcutInjectsOnlyWhatTheUserAllows(t *testing.T) {
 	_, s := plannerAfterRotatingKills(offer)
 	if slices.ContainsFunc(s.tests, func(test *replayTest) bool { return test.IsShortcut }) {
 		t.Error("a replay kills all nodes, although the hunt leaves out kill=all")
+	}
+}
+
+func TestFaultOnAllNodesEndsThemInTheSameWay(t *testing.T) {
+	nodes, point := []harness.NodeID{"n1", "n2", "n3"}, &harness.Point{Call: "write", File: "*.log"}
+	for name, c := range map[string]struct{ some, all harness.Fault }{
+		"kill":  {harness.Fault{Kind: "kill", Name: "one"}, harness.Fault{Kind: "kill", Name: "all"}},
+		"power": {harness.Fault{Kind: "power", Name: "one", Tear: 7}, harness.Fault{Kind: "power", Name: "all", Tear: 7}},
+		"shutdown": {
+			harness.Fault{Kind: "kill", Name: "terminate", Signal: "TERM"},
+			harness.Fault{Kind: "kill", Name: "all", Signal: "TERM"},
+		},
+		"crash point": {
+			harness.Fault{Kind: "crash", Name: "call", Point: point}, harness.Fault{Kind: "crash", Name: "all", Point: point},
+		},
+		"power loss at a point": {
+			harness.Fault{Kind: "crash", Name: "power", Point: point},
+			harness.Fault{Kind: "crash", Name: "power-all", Point: point},
+		},
+	} {
+		c.some.ID, c.some.Nodes = "f2", nodes[:1]
+		c.all.ID, c.all.Nodes = "f1", nodes
+		res := harness.Result{Plan: harness.Plan{Nodes: nodes}, Faults: []harness.FaultRecord{{Fault: c.some}}}
+
+		if diff := cmp.Diff(&c.all, faultOnAllNodes(res, "f2")); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", name, diff)
+		}
 	}
 }
 
