@@ -33,7 +33,12 @@ func (t *Test) useEpisode(hasFaults bool) (*episode.Episode, error) {
 			e.Name, strings.Join(conflicts, ", "))
 	}
 
-	t.Name, t.Nemesis, t.Time = cmp.Or(t.Name, e.Name), cmp.Or(t.Nemesis, e.Nemesis()), cmp.Or(t.Time, e.Length())
+	t.Name, t.Time = cmp.Or(t.Name, e.Name), cmp.Or(t.Time, e.Length())
+	if t.Schedule == "" {
+		t.Nemesis = cmp.Or(t.Nemesis, e.Nemesis())
+	} else {
+		t.Nemesis = cmp.Or(t.Nemesis, NoNemesis) // the schedule adds its kinds
+	}
 	return &e, nil
 }
 

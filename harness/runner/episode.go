@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/story"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/episode"
 )
@@ -20,6 +22,9 @@ const (
 	// restartWaitUnderFaultMin is the least time for which an episode waits for a restarted node while
 	// another fault is active. The node may not serve until that fault is healed too.
 	restartWaitUnderFaultMin = 5 * time.Second
+
+	// episodeKeysMin is how many keys an episode needs to put the nodes into their different roles.
+	episodeKeysMin = 32
 
 	faultActionPollEvery = 10 * time.Millisecond
 )
@@ -44,10 +49,11 @@ type episodeFault struct {
 type faultAction struct{ endedAt atomic.Int64 }
 
 // chooseEpisodeNodes plans the faults of an episode again, if the store can name the owners of a key.
-// A replay keeps its faults.
+// A replay keeps its faults. It still asks the store, because a simulation repeats only if it sends the
+// same requests.
 func (r *loadPhase) chooseEpisodeNodes(ctx context.Context) error {
 	finder, ok := finderOfRole(r.opts.Target, harness.PreferenceList)
-	if !ok || r.opts.Episode == nil || r.opts.Schedule != nil {
+	if !ok || r.opts.Episode == nil {
 		return nil
 	}
 
@@ -57,6 +63,9 @@ func (r *loadPhase) chooseEpisodeNodes(ctx context.Context) error {
 	// Any nodes will do for the faults, and the checkers report a store that names no owners.
 	role := harness.Role{Name: harness.PreferenceList, Key: fmt.Sprint("k", r.opts.Seed)}
 	owners, _ := finder.Find(ctx, r.opts.Cluster, role)
+	if r.opts.Schedule != nil {
+		return nil
+	}
 	return r.replaceSchedule(r.opts.Episode.Schedule(r.opts.Cluster, r.opts.Seed, owners))
 }
 
@@ -79,6 +88,11 @@ func (s *scheduler) runEpisode(ctx context.Context) {
 
 	e.awaitFaultActions(ctx, noDeadline, nil)
 	e.faultActions.Wait()
+
+	if keys := len(s.usedKeys.list()); keys < episodeKeysMin && !e.hasEnded(ctx) {
+		s.recordProblem(doubt.MissingEvent, "the episode's requests reached only %s, and %d are needed",
+			story.Count(keys, "key", "keys"), episodeKeysMin)
+	}
 }
 
 func (e *episodeRun) hasEnded(ctx context.Context) bool {

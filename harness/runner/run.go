@@ -155,10 +155,10 @@ func buildPlan(o Options) harness.Plan {
 		Expected:    o.Expected,
 	}
 	if e := o.Episode; e != nil {
-		p.Episode, p.Title = e.Name, cmp.Or(p.Title, e.Sentence)
 		if p.Schedule == nil {
 			p.Schedule = e.Schedule(o.Cluster, o.Seed, nil)
 		}
+		p.Episode, p.Title = e.Name, cmp.Or(p.Title, e.SentenceFor(p.Schedule))
 	}
 	if o.Nemesis != nil {
 		p.Nemesis = o.Nemesis.Name()

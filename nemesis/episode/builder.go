@@ -55,7 +55,9 @@ func buildSteps(v variant) []plannedStep {
 func (b *builder) send(r harness.Round) {
 	b.steps = append(b.steps, plannedStep{action: Send, round: r})
 }
+
 func (b *builder) awaitDetection() { b.steps = append(b.steps, plannedStep{action: AwaitDetection}) }
+
 func (b *builder) heal(f *plannedFault) {
 	b.steps = append(b.steps, plannedStep{action: Heal, fault: f})
 }

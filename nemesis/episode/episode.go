@@ -3,6 +3,7 @@ package episode
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -185,4 +186,19 @@ func (e Episode) Steps(faults []harness.Fault) (steps []Step) {
 
 	slices.SortStableFunc(steps, func(a, b Step) int { return cmp.Compare(a.at, b.at) })
 	return steps
+}
+
+// SentenceFor says what happens in a run that has these faults in place of the episode's own.
+func (e Episode) SentenceFor(faults []harness.Fault) string {
+	isAsPlanned := slices.EqualFunc(e.Steps(faults), e.steps, func(s Step, planned plannedStep) bool {
+		if planned.fault == nil || s.Action != planned.action {
+			return s.Action == planned.action
+		}
+		got, want := s.Fault, planned.fault
+		return got.Kind == want.Kind && got.Name == want.Name && reflect.DeepEqual(got.Skew, want.Skew)
+	})
+	if !isAsPlanned {
+		return "the requests of the episode " + e.Name + ", with another schedule of faults"
+	}
+	return e.Sentence
 }

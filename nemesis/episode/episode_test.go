@@ -91,3 +91,20 @@ func TestStepsKeepTheirOrderWithoutAFault(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestOnlyItsOwnFaultsGetTheSentenceOfAnEpisode(t *testing.T) {
+	other, _ := Find("kill.clock-behind")
+	otherFaults := other.Schedule(fake.New(5), 0, nil)
+	for _, e := range All(5) {
+		own := e.Schedule(fake.New(5), 0, nil)
+		if got := e.SentenceFor(own); got != e.Sentence {
+			t.Errorf("%s: got %q for its own faults, want %q", e.Name, got, e.Sentence)
+		}
+		if e.SentenceFor(own[1:]) == e.Sentence {
+			t.Errorf("%s keeps its sentence without its first fault", e.Name)
+		}
+		if !strings.HasPrefix(e.Name, other.Name) && e.SentenceFor(otherFaults) == e.Sentence {
+			t.Errorf("%s keeps its sentence with the faults of %s", e.Name, other.Name)
+		}
+	}
+}

@@ -50,54 +50,88 @@ type secondFault struct {
 // secondFaults has the likeliest first. Each comment names a mistake that the row can show.
 var secondFaults = []secondFault{
 	// A fallback node reuses a version that it has handed off.
-	{name: "returns", text: "that happens again", nodes: side, add: (*builder).separateAgain,
-		likeliestFirst: "partition", followsHeal: true},
+	{
+		name: "returns", text: "that happens again", nodes: side, add: (*builder).separateAgain,
+		likeliestFirst: "partition", followsHeal: true,
+	},
 	// Hints are not loaded, or not delivered, after a restart.
-	{name: "restart-side", text: "SIDE restarts", nodes: side, add: restart(nemesis.KillKind),
-		likeliestFirst: "partition", isQuietFirst: true},
+	{
+		name: "restart-side", text: "SIDE restarts", nodes: side, add: restart(nemesis.KillKind),
+		likeliestFirst: "partition", isQuietFirst: true,
+	},
 	// A write is acknowledged although no disk has it.
-	{name: "write-errors-all", text: "all nodes fail every disk write until they restart", nodes: allNodes,
-		add: (*builder).failWrites},
+	{
+		name: "write-errors-all", text: "all nodes fail every disk write until they restart", nodes: allNodes,
+		add: (*builder).failWrites,
+	},
 	// Generations or versions follow the wall clock.
-	{name: "clock-behind", text: "NODE starts with its clock behind", nodes: oneNode, add: startSkewed(-clockOffset),
-		likeliestFirst: "kill", startsKilled: true},
+	{
+		name: "clock-behind", text: "NODE starts with its clock behind", nodes: oneNode, add: startSkewed(-clockOffset),
+		likeliestFirst: "kill", startsKilled: true,
+	},
 	// A late reply is taken for another, or hints lack deletes.
 	{add: func(*builder, group) {}, likeliestFirst: "pause"},
 	// A quorum relies on a replica that is behind.
-	{name: "moves", text: "the same happens to other nodes", nodes: nextSide, add: (*builder).separateAgain,
-		likeliestFirst: "partition", followsHeal: true},
+	{
+		name: "moves", text: "the same happens to other nodes", nodes: nextSide, add: (*builder).separateAgain,
+		likeliestFirst: "partition", followsHeal: true,
+	},
 	// Hints are not synced.
-	{name: "power-all", text: "all nodes lose power", nodes: allNodes, add: restart(nemesis.PowerKind),
-		likeliestFirst: "partition", isQuietFirst: true},
+	{
+		name: "power-all", text: "all nodes lose power", nodes: allNodes, add: restart(nemesis.PowerKind),
+		likeliestFirst: "partition", isQuietFirst: true,
+	},
 	// An empty node reuses its versions.
 	{name: "wipe-side", text: "NODE loses its disk", nodes: oneNode, add: (*builder).wipe, likeliestFirst: "partition"},
 	// The holders of hints forget whom they owe.
-	{name: "restart-rest", text: "the other nodes restart", nodes: rest, add: restart(nemesis.KillKind),
-		likeliestFirst: "kill", isQuietFirst: true},
+	{
+		name: "restart-rest", text: "the other nodes restart", nodes: rest, add: restart(nemesis.KillKind),
+		likeliestFirst: "kill", isQuietFirst: true,
+	},
 	// A hint is dropped although its owner has not stored it.
-	{name: "write-errors-side", text: "SIDE fails every disk write until a restart", nodes: side,
-		add: (*builder).failWrites, likeliestFirst: "isolate", isQuietFirst: true},
+	{
+		name: "write-errors-side", text: "SIDE fails every disk write until a restart", nodes: side,
+		add: (*builder).failWrites, likeliestFirst: "isolate", isQuietFirst: true,
+	},
 	// A restored node reuses its versions, or brings deleted keys back.
-	{name: "rollback-side", text: "NODE restarts on an earlier copy of its disk", nodes: oneNode,
-		add: (*builder).rollBack, likeliestFirst: "isolate"},
+	{
+		name: "rollback-side", text: "NODE restarts on an earlier copy of its disk", nodes: oneNode,
+		add: (*builder).rollBack, likeliestFirst: "isolate",
+	},
 	// A record is appended after one that was cut short.
-	{name: "full-side", text: "SIDE runs out of disk space", nodes: side, add: (*builder).fillDisks,
-		likeliestFirst: "partition"},
+	{
+		name: "full-side", text: "SIDE runs out of disk space", nodes: side, add: (*builder).fillDisks,
+		likeliestFirst: "partition",
+	},
 
-	{name: "restart-all", text: "all nodes restart", nodes: allNodes, add: restart(nemesis.KillKind),
-		likeliestFirst: "partition"},
-	{name: "power-side", text: "SIDE loses power", nodes: side, add: restart(nemesis.PowerKind),
-		likeliestFirst: "partition"},
-	{name: "clock-ahead", text: "NODE starts with its clock ahead", nodes: oneNode, add: startSkewed(clockOffset),
-		likeliestFirst: "kill", startsKilled: true},
-	{name: "wipe-other", text: "another node loses its disk", nodes: otherNode, add: (*builder).wipe,
-		likeliestFirst: "kill"},
-	{name: "power-rest", text: "the other nodes lose power", nodes: rest, add: restart(nemesis.PowerKind),
-		likeliestFirst: "kill"},
-	{name: "rollback-other", text: "another node restarts on an earlier copy of its disk", nodes: otherNode,
-		add: (*builder).rollBack, likeliestFirst: "partition"},
-	{name: "write-errors-rest", text: "the other nodes fail every disk write until they restart", nodes: rest,
-		add: (*builder).failWrites, likeliestFirst: "partition"},
+	{
+		name: "restart-all", text: "all nodes restart", nodes: allNodes, add: restart(nemesis.KillKind),
+		likeliestFirst: "partition",
+	},
+	{
+		name: "power-side", text: "SIDE loses power", nodes: side, add: restart(nemesis.PowerKind),
+		likeliestFirst: "partition",
+	},
+	{
+		name: "clock-ahead", text: "NODE starts with its clock ahead", nodes: oneNode, add: startSkewed(clockOffset),
+		likeliestFirst: "kill", startsKilled: true,
+	},
+	{
+		name: "wipe-other", text: "another node loses its disk", nodes: otherNode, add: (*builder).wipe,
+		likeliestFirst: "kill",
+	},
+	{
+		name: "power-rest", text: "the other nodes lose power", nodes: rest, add: restart(nemesis.PowerKind),
+		likeliestFirst: "kill",
+	},
+	{
+		name: "rollback-other", text: "another node restarts on an earlier copy of its disk", nodes: otherNode,
+		add: (*builder).rollBack, likeliestFirst: "partition",
+	},
+	{
+		name: "write-errors-rest", text: "the other nodes fail every disk write until they restart", nodes: rest,
+		add: (*builder).failWrites, likeliestFirst: "partition",
+	},
 }
 
 // clockOffset is as large as the largest jump of the fault clock=bump.

@@ -43,7 +43,8 @@ func sendRounds(t *testing.T, terms harness.Terms, deletesEndAs harness.Kind) ma
 }
 
 func termsWithDeletes(model harness.ConsistencyModel, areBlind bool) harness.Terms {
-	return harness.Terms{Model: model, Abilities: harness.Abilities{Can: []string{harness.Delete}, BlindDeletes: areBlind}}
+	abilities := harness.Abilities{Can: []string{harness.Delete}, BlindDeletes: areBlind}
+	return harness.Terms{Model: model, Abilities: abilities}
 }
 
 func TestRoundsGiveEveryKeyAFewRequestsOfAllKinds(t *testing.T) {

@@ -71,17 +71,23 @@ const checkClient = "read the errors in the report, and run 'cartwheel client " 
 
 const describeAnswer = "look up in the store's source or manual what the answer means, and follow the advice above"
 
+// An episode has a fixed length, so it gets other advice than runLonger.
+const (
+	runLonger     = "raise --time, or try another --seed"
+	repeatEpisode = "try another --seed, at the default --rate and on an idle machine"
+)
+
 var kinds = map[harness.DoubtKind]kindInfo{
 	LoadEndedEarly:     {Coverage, "let the load run to its end, or lower --time"},
-	MissingEvent:       {Coverage, "raise --time, or try another --seed"},
+	MissingEvent:       {Coverage, runLonger},
 	UncheckedClaim:     {Coverage, "remove the cause above, or stop claiming what the run cannot check"},
 	WritesRefused:      {Coverage, checkClient},
 	FaultWithoutTarget: {Coverage, "leave the fault out of --nemesis if it has nothing to affect in this store"},
 	DataNotReached:     {Coverage, `check that "data" in the target file is the directory in which the store writes`},
 	VersionsNotMixed:   {Coverage, "read the nodes' logs to see why only one version served at a time"},
 
-	TooFewOperations: {Setup, "raise --time, or try another --seed"},
-	FaultNotInjected: {Setup, "raise --time, or try another --seed"},
+	TooFewOperations: {Setup, runLonger},
+	FaultNotInjected: {Setup, runLonger},
 	FaultBypassed: {Setup, "check with 'cartwheel doctor' that the store's traffic uses " +
 		"the network that the faults affect"},
 	UnreadReplicas: {Setup, `name a command in the field "repair" that makes the replicas equal, or test without faults`},

@@ -83,10 +83,16 @@ func Has(res harness.Result, kind harness.DoubtKind) bool {
 
 // Advice returns what a user should do about the first doubt of a run.
 func Advice(res harness.Result) string {
-	if doubts := Of(res); len(doubts) > 0 {
-		return infoOf(doubts[0].Kind).advice
+	doubts := Of(res)
+	if len(doubts) == 0 {
+		return kinds[Other].advice
 	}
-	return kinds[Other].advice
+
+	advice := infoOf(doubts[0].Kind).advice
+	if advice == runLonger && res.Plan.Episode != "" {
+		return repeatEpisode
+	}
+	return advice
 }
 
 // IfUnknown gives an unknown finding a kind of doubt, unless it has one.

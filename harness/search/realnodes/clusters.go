@@ -240,10 +240,10 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 		lasting &^= harness.ImpairsDisk
 	}
 
-	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) })
+	isLasting := func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) }
 	slowsRestarts := r.Purpose == forControl && res.Stats.OK*r.valueBytes() > controlBytesMax
-	return passed && !hadLastingFault && !slowsRestarts && c.Reusable() && r.UpgradeFrom == "" &&
-		len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
+	return passed && !slices.ContainsFunc(res.Faults, isLasting) && !slowsRestarts && c.Reusable() &&
+		r.UpgradeFrom == "" && len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
 }
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.

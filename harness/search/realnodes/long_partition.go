@@ -82,8 +82,9 @@ func (p *planner) isLongPartitionDue(pt *faultPattern) bool {
 // longPartitionRows returns the row of a run's long partition, if that has lasted long enough under
 // load.
 func longPartitionRows(a *attempt) []string {
+	notice := a.round.TimeLimits.Notice
 	if a.round.isLongPartition() && slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
-		return f.Evidence.IsVerified() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= a.round.TimeLimits.Notice
+		return f.Evidence.IsVerified() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= notice
 	}) {
 		return []string{hunt.SituationRowName(a.round.Pattern)}
 	}
