@@ -55,6 +55,9 @@ func (j Job) CommandLine() string {
 func (j Job) Arguments() []string {
 	usual := j.placeholderStore().Info() // defaults known without reading a target file
 	t := j.WithDefaults(usual)
+	if j.Episode != "" { // it has its own defaults
+		t.Workload, t.Nemesis, t.Time = j.Workload, j.Nemesis, j.Time
+	}
 	if j.hasDefaultTarget() {
 		t.Target = ""
 	}
