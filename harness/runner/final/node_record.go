@@ -16,7 +16,7 @@ type nodeRecord struct {
 	readableKey    string        // the last one that a final read has returned
 	repeatFailures int           // consecutive failures of repeated reads in this round
 	answersNeeded  int           // to cancel its late timeouts, see [keyReader.timeoutsSinceSettle]
-	futileRetries  int           // see [keyReader.sendWithRetries]
+	futileRetries  int           // in this round, see [keyReader.sendWithRetries]
 	pause          time.Duration // see [phase.slowDownIfThrottled]
 
 	// The errors of the probes that have found all reads to hang, or those of one key.

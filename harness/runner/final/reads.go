@@ -182,7 +182,7 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 	f.roundFirstLine, f.prefetched = f.Len(), nil
 	f.forgetAnswers()
 	for _, record := range f.allNodes {
-		record.errors = nil
+		record.errors, record.futileRetries = nil, 0
 	}
 
 	f.rounds++
