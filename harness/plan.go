@@ -83,7 +83,7 @@ type RepairMode string
 const (
 	RepairAutomatic  RepairMode = ""         // by the store itself, such as by hints or read repair
 	RepairByOperator RepairMode = "operator" // by a command, which a run executes after its last fault
-	RepairNever      RepairMode = "never"    // the store does not claim that its replicas converge
+	RepairNever      RepairMode = "never"    // a replica stays without the writes that it has missed
 )
 
 // Replication is what a store claims about the copies of a key. A zero field claims nothing.

@@ -1,8 +1,9 @@
 package checker
 
 import (
+	"time"
+
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/finding"
 )
@@ -42,8 +43,9 @@ type Claims struct {
 	MayApplyTwice bool
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
-	// NeverRepairs is set if replicas may stay different for good.
+	// NeverRepairs and RecoveryTime mean the same as in [finding.Terms].
 	NeverRepairs bool
+	RecoveryTime time.Duration
 
 	forbidsAllAnomalies bool // treat every anomaly as a violation, so that tests see the explanations
 }
@@ -68,10 +70,6 @@ func ClaimsOf(read harness.ReadOptions, write harness.WriteOptions, copies int) 
 func (c Claims) Forbids(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
-	}
-	if c.NeverRepairs && (kind == finalstate.DivergentKind || kind == finalstate.StaleReplicaKind ||
-		kind == finalstate.MissingReplicaKind) {
-		return false
 	}
 
 	for _, g := range guaranteeTable {
@@ -108,7 +106,7 @@ var _ termsAware = (*index.Checker)(nil)
 func (c Claims) terms() finding.Terms {
 	return finding.Terms{
 		Forbids: c.Forbids, NoAntiEntropy: c.NoAntiEntropy, CollectsTombstones: c.CollectsTombstones,
-		MayApplyTwice: c.MayApplyTwice,
-		ThroughNodes:  c.ThroughNodes,
+		MayApplyTwice: c.MayApplyTwice, ThroughNodes: c.ThroughNodes,
+		NeverRepairs: c.NeverRepairs, RecoveryTime: c.RecoveryTime,
 	}
 }

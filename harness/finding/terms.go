@@ -1,5 +1,7 @@
 package finding
 
+import "time"
+
 // Terms tell a checker which guarantees to enforce. The zero value enforces all of them.
 type Terms struct {
 	// Forbids reports whether an anomaly of this kind violates a guarantee. Other kinds are
@@ -17,6 +19,10 @@ type Terms struct {
 	// own copy. A write then counts as lost only if no node shows it, and a key is reported as
 	// lost, stale or divergent, but not as two of them.
 	ThroughNodes bool
+	// NeverRepairs is set if replicas may stay different where a fault or an error has disturbed a
+	// write. A fault may do that until RecoveryTime after its heal.
+	NeverRepairs bool
+	RecoveryTime time.Duration
 }
 
 // isViolation reports whether an anomaly of this kind violates a guarantee.

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/script"
@@ -93,7 +94,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 
 		violated := res.Plan.Terms.Guarantee
 		inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
-		onlyDiffer := slices.Contains(f.Properties, string(property.Convergence))
+		onlyDiffer := slices.Contains(f.Properties, finalstate.ClaimName(res.Plan.Terms.Repair != harness.RepairNever))
 		if violated == "" || len(f.Properties) == 0 || inZone || onlyDiffer {
 			// The violated guarantee is not part of the consistency model, or the model holds without it.
 			violated = label.CheckerGuarantee(f)
@@ -135,7 +136,8 @@ func validRunReasons(res harness.Result) []string {
 			unclaimed = append(unclaimed, c.Name)
 		case len(names) > 0 || !ofChecker:
 			unchecked = append(unchecked, label.Claim(c))
-			ofModel := len(f.Properties) > 0 && c.Name != string(property.NoStaleReadsInZone)
+			ofModel := len(f.Properties) > 0 && c.Name != string(property.NoStaleReadsInZone) &&
+				c.Name != finalstate.UndisturbedConvergence
 			whole = whole && !ofModel
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/uptime"
 	"cartwheel/harness/history/batch"
 	"cartwheel/workloads"
 )
@@ -29,7 +30,8 @@ func partsWithoutSiblings(
 	c.Generator, c.Adjustable = groupGeneratorFor(k, t), supportedTrafficSettings(k)
 	final := property.FinalState{
 		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.MayApplyTwice,
-		NeverRepairs: t.Repair == harness.RepairNever, TombstoneLifetime: t.TimeLimits.Tombstones,
+		NeverRepairs: t.Repair == harness.RepairNever, RecoveryTime: uptime.AllowedRecoveryTime(t.TimeLimits),
+		TombstoneLifetime: t.TimeLimits.Tombstones,
 	}
 
 	kept, lost := property.NoLostWrites, final.LostWritesChecker()
@@ -144,7 +146,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 	claims := checker.Claims{
 		Mode: checker.Sloppy, MayApplyTwice: t.MayApplyTwice, CollectsTombstones: t.CollectsTombstones,
 		ThroughNodes: true,
-		NeverRepairs: t.Repair == harness.RepairNever,
+		NeverRepairs: t.Repair == harness.RepairNever, RecoveryTime: uptime.AllowedRecoveryTime(t.TimeLimits),
 	}
 	all = index.Share(checker.Under(claims, all...)...)
 	for i := range verifying {

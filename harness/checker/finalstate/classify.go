@@ -30,6 +30,10 @@ type Adapter[R, W any] interface {
 	// LateWritesExplain reports whether a single copy could have given these answers in this order,
 	// if indeterminate writes took effect between them.
 	LateWritesExplain(reads []R) bool
+	// HasPartialWrite reports whether a write that may still decide the key's value [MayBePartial].
+	HasPartialWrite() bool
+	// IsPartial reports that of a missing write.
+	IsPartial(write W) bool
 }
 
 // An Outcome is what is known of a final read apart from its answer.
@@ -139,10 +143,11 @@ func (k Key[R, W]) AllAnswered() bool { return len(k.Reads) > 0 && len(k.Failed)
 func (k Key[R, W]) IsLost(m MissingWrite[R, W]) bool { return len(m.From) == len(k.Reads) }
 
 // Losses returns the missing writes that violate durability. If the store never repairs its
-// replicas, one of them may rightly keep a deleted value, or have the only copy of a write.
+// replicas, one of them may rightly keep a deleted value of a disturbed key, or have the only copy
+// of its write.
 func (k Key[R, W]) Losses(repairs bool) []MissingWrite[R, W] {
 	return slices.DeleteFunc(slices.Clone(k.Missing), func(m MissingWrite[R, W]) bool {
-		if repairs {
+		if k.MustConverge(repairs) {
 			return !k.IsLost(m) && !m.IsUndoneDelete
 		}
 		return !k.IsLost(m) || !k.AllAnswered()
@@ -151,7 +156,7 @@ func (k Key[R, W]) Losses(repairs bool) []MissingWrite[R, W] {
 
 // IsSettled reports whether the key is in a state that the store promises to reach.
 func (k Key[R, W]) IsSettled(repairs bool) bool {
-	return k.Class == Converged || !repairs && k.Class != Lost && k.AllAnswered()
+	return k.Class == Converged || !k.MustConverge(repairs) && k.Class != Lost && k.AllAnswered()
 }
 
 // convergedAt returns the end of the round from which on the key has stayed converged. isLate is

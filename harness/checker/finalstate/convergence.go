@@ -28,6 +28,8 @@ const SingleNodeReason = "there was no second node to compare with"
 type ConvergenceCheck[R, W any] struct {
 	// PendingWork is why the store was not quiescent, or "".
 	PendingWork string
+	// NeverRepairs limits the check to [UndisturbedConvergence].
+	NeverRepairs bool
 
 	found        *finding.Collector
 	throughNodes bool
@@ -35,6 +37,7 @@ type ConvergenceCheck[R, W any] struct {
 	keys, reads                                int
 	converged, changing, unread, partlyRead    int
 	answeredByAll, answeredBySeveral, unsteady int
+	exempt, unconvergedUndisturbed             int
 
 	lateConvergence       []time.Duration // when the keys converged that had not in their first round
 	readNodes, staleNodes map[harness.NodeID]bool
@@ -51,6 +54,14 @@ func NewConvergenceCheck[R, W any](found *finding.Collector, throughNodes bool) 
 
 // Add counts a key, and returns the kind of anomaly that the caller must report for it, or "".
 func (c *ConvergenceCheck[R, W]) Add(k Key[R, W]) (kind string) {
+	if !k.MustConverge(!c.NeverRepairs) {
+		c.exempt++
+		return ""
+	}
+	if c.throughNodes && (k.Class == Stale || k.Class == Divergent) && !k.isDisturbed() {
+		c.unconvergedUndisturbed++
+	}
+
 	c.keys, c.reads = c.keys+1, c.reads+len(k.Reads)
 	for _, r := range k.Reads {
 		c.readNodes[k.adapter.Outcome(r).Node] = true
@@ -106,6 +117,20 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 		return c.found.Finding(story.Count(c.reads, "final copy", "final copies")+" of "+keys, c.doubts(), figures)
 	}
 
+	if c.keys == 0 && c.exempt > 0 {
+		const why = "a fault or an error may have affected every key: also run with --nemesis none"
+		return harness.Finding{
+			Verdict: harness.Valid, Unchecked: true, Summary: why, Figures: figures,
+			Claims: []harness.ClaimResult{claim.NotExercised(UndisturbedConvergence, why)},
+		}
+	}
+	if c.NeverRepairs {
+		keys = story.Count(c.keys, "undisturbed key", "undisturbed keys")
+	}
+	if c.unconvergedUndisturbed > 0 {
+		figures[UndisturbedFigure] = float64(c.unconvergedUndisturbed)
+	}
+
 	var took []time.Duration
 	if len(c.lateConvergence) > 0 {
 		since := loadEnd()
@@ -129,7 +154,7 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 		f.Summary = c.describeViolations(keys)
 	case f.Unchecked:
 		f.Summary = SingleNodeReason
-		f.Claims = []harness.ClaimResult{claim.NotExercised("convergence", SingleNodeReason)}
+		f.Claims = []harness.ClaimResult{claim.NotExercised(ClaimName(!c.NeverRepairs), SingleNodeReason)}
 	}
 	return f
 }

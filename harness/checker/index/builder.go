@@ -85,6 +85,7 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 	}
 
 	b.x.Faults, b.x.lostDisks, b.x.PendingWork = timeline.Windows(b.nemesis), lostDisks(b.nemesis), b.unrest
+	b.x.AttemptedFaults = timeline.Attempts(b.nemesis)
 
 	unrecorded := b.x.lostDisks
 	var changes []diskChange

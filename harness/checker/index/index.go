@@ -38,6 +38,8 @@ type Index struct {
 	PendingWork string         // why the cluster did not become quiescent; empty if it did
 	Latencies   *pbs.Latencies // response times of the replicas
 	Terms       finding.Terms  // the guarantees that the current checker enforces
+	// AttemptedFaults also has those whose injection has failed.
+	AttemptedFaults []timeline.Window
 	// SearchMemory limits a search of the current checker on one key, in bytes; 0: its default.
 	SearchMemory int64
 	// Built on first use, for checkers that allow for garbage-collected tombstones.

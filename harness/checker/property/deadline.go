@@ -30,7 +30,8 @@ func isRepairable(f harness.Finding) bool {
 	})
 }
 
-// repairAdvice is for a store that has not said how it repairs, and whose replicas stay different.
+// repairAdvice is for a store that has not said how it repairs, and whose replicas stay different
+// only where a fault or an error has disturbed a write.
 const repairAdvice = "If the store does not repair its replicas by itself, say so in the target file: " +
 	`"repair: COMMAND" if its operator runs the repair, or "repair: never".`
 
@@ -68,6 +69,9 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.R
 	switch {
 	case repair == harness.RepairByOperator:
 		why += " The store's repair command had succeeded."
+	case f.Figures[finalstate.UndisturbedFigure] > 0:
+		why += fmt.Sprintf(" No fault and no error had affected the writes of %.0f of these keys.",
+			f.Figures[finalstate.UndisturbedFigure])
 	case repair == harness.RepairAutomatic && slices.Contains(f.Properties, string(Convergence)):
 		f.Warnings = append(f.Warnings, repairAdvice)
 	case repair == harness.RepairAutomatic && len(finalstate.Backends(h)) > 0:
@@ -75,6 +79,18 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.R
 	}
 
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
+	return f
+}
+
+// doubtLateConvergence qualifies a valid finding of convergence if keys have converged only after
+// the time to settle.
+func doubtLateConvergence(f harness.Finding, h []harness.Op) harness.Finding {
+	isLate := func(flaw harness.Flaw) bool { return flaw.Kind == string(doubt.StillConverging) }
+	convergedLate := func(op harness.Op) bool { return slices.ContainsFunc(op.Flaws, isLate) && !isStillConverging(op) }
+	if f.Verdict == harness.Valid && !f.Unchecked && slices.ContainsFunc(h, convergedLate) {
+		f.Verdict, f.Doubt = harness.Unknown, doubt.StillConverging
+		f.Summary += ", but not within the time to settle"
+	}
 	return f
 }
 

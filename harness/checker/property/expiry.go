@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/uptime"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
@@ -124,6 +125,7 @@ type expiryCheck struct {
 	model      harness.ConsistencyModel
 	doubles    bool
 	repairs    bool
+	recovery   time.Duration // see [FinalState.RecoveryTime]
 	found      *finding.Collector
 	faults     []timeline.Window
 	losses     faultSpans
@@ -134,6 +136,7 @@ type expiryCheck struct {
 	lostWriteCases, staleReadCases, convergenceCases claim.CaseCounter // these count keys
 
 	shown, readAfterExpiry int // values with a TTL: shown by a read; read again after expiry
+	excusedByScripts       int // values whose lifetime was wrong, unless a fault script has set a clock
 	unconvergedKeys        int // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
@@ -148,6 +151,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 		model:       e.terms.Model,
 		doubles:     e.terms.MayApplyTwice,
 		repairs:     e.terms.Repair != harness.RepairNever,
+		recovery:    uptime.AllowedRecoveryTime(e.terms.TimeLimits),
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
@@ -159,7 +163,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c.lateExpiryCases = claim.CaseCounter{Name: "no late expiry", Singular: "value", Plural: "values"}
 	c.lostWriteCases = claim.CaseCounter{Name: string(NoLostWrites), Singular: "key", Plural: "keys"}
 	c.staleReadCases = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
-	c.convergenceCases = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
+	c.convergenceCases = claim.CaseCounter{Name: finalstate.ClaimName(c.repairs), Singular: "key", Plural: "keys"}
 
 	if e.terms.Model.Base() == harness.LastWriteWins {
 		c.lostWriteCases.Name = string(NoLostKeys)
@@ -208,7 +212,7 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 		"shown": float64(c.shown), "expired": float64(c.readAfterExpiry),
 	})
 	f.Claims = c.claims()
-	if refused == "" && c.unconvergedKeys == 0 {
+	if refused == "" && c.unconvergedKeys+c.excusedByScripts == 0 {
 		f = doubt.IfUnknown(f, doubt.TooFewOperations)
 	}
 	if f.Verdict != harness.Valid {
@@ -250,9 +254,9 @@ func (c *expiryCheck) claims() []harness.ClaimResult {
 	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
 	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result("")}
-	if c.repairs {
-		all = append(all, c.convergenceCases.Result(""))
-	}
+	converged := c.convergenceCases.Result("")
+	converged.Unexercised = !c.repairs && converged.Outcome == harness.ClaimNotChecked
+	all = append(all, converged)
 	if forbidsStaleReads(c.model) {
 		all = append(all, c.staleReadCases.Result(advice))
 	}
@@ -271,6 +275,10 @@ func (c *expiryCheck) doubts(refused string) (doubts []string) {
 			"raise --time to %v or more", 2*ShortestTestableTTL(c.granularity)))
 	}
 
+	if c.excusedByScripts > 0 {
+		doubts = append(doubts, story.Count(c.excusedByScripts, "value", "values")+" expired too early or too late, "+
+			"but a fault script may have set a clock: run this workload under built-in faults")
+	}
 	if c.unconvergedKeys > 0 {
 		doubts = append(doubts,
 			story.Count(c.unconvergedKeys, "key", "keys")+
@@ -356,6 +364,10 @@ func (c *expiryCheck) countEarlyExpiryCase(k *keyHistory, w *operation, reads []
 		}
 	case c.mayHaveExpired(w, gone.end):
 		c.earlyExpiryCases.Exempt(clocksMoved)
+		mustBeShown := forbidsStaleReads(c.model) && w.outcome == harness.OK && !c.losses.overlaps(w.inv.Time, gone.end)
+		if mustBeShown && !c.withoutScripts().mayHaveExpired(w, gone.end) {
+			c.excusedByScripts++
+		}
 	case c.losses.overlaps(w.inv.Time, gone.end):
 		c.earlyExpiryCases.Exempt(diskLost)
 	case w.outcome != harness.OK:
@@ -369,7 +381,7 @@ func (c *expiryCheck) countEarlyExpiryCase(k *keyHistory, w *operation, reads []
 // reads begin with the first read that shows the value.
 func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*operation) {
 	var gone *operation
-	due, excused := false, false
+	due, excused, excusedByScript := false, false, false
 	for _, r := range reads {
 		late := c.withoutClockFaults().hasExpired(w, r.period())
 		due = due || late
@@ -389,10 +401,13 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 			})
 			return
 		case late:
-			excused = true
+			excused, excusedByScript = true, excusedByScript || c.withoutScripts().hasExpired(w, r.period())
 		}
 	}
 
+	if excusedByScript {
+		c.excusedByScripts++
+	}
 	if due {
 		c.readAfterExpiry++
 	}
@@ -413,7 +428,7 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool {
 	acked, state := c.ackedWritesOf(k), c.classify(k)
 	final := state.Reads
-	if !c.repairs && len(state.Losses(false)) == 0 {
+	if !state.MustConverge(c.repairs) && len(state.Losses(false)) == 0 {
 		final = nil // they may be as stale as any other read
 	}
 
@@ -485,8 +500,11 @@ type expiryAdapter struct {
 }
 
 func (c *expiryCheck) classify(k *keyHistory) finalState {
-	return finalstate.Classify(expiryAdapter{realTimeAdapter{keyHistory: k}, c}, k.finalRounds)
+	return finalstate.Classify(expiryAdapter{realTimeAdapter{k, FinalState{RecoveryTime: c.recovery}}, c}, k.finalRounds)
 }
+
+// HasPartialWrite counts all writes, because a replica may show an earlier one after an expiry.
+func (a expiryAdapter) HasPartialWrite() bool { return a.hasPartialWrite(false, a.rule.RecoveryTime) }
 
 // MissingWrites returns one entry for all reads that miss a write, as for any other register.
 func (a expiryAdapter) MissingWrites(reads []*operation) []missingWrite {
@@ -520,7 +538,8 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	}
 
 	switch {
-	case !c.repairs:
+	case !r.MustConverge(c.repairs):
+		c.convergenceCases.Exempt("that a fault or an error may have affected")
 	case !r.AllAnswered():
 		c.convergenceCases.Exempt(finalReadsUnconverged)
 	case !r.Differ:

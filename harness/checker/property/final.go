@@ -22,8 +22,10 @@ type FinalState struct {
 	AnyWinner bool
 	// MayApplyTwice is set if the store may apply an indeterminate write twice.
 	MayApplyTwice bool
-	// NeverRepairs is set if the store does not claim that its replicas converge.
+	// NeverRepairs is set if the store claims only [finalstate.UndisturbedConvergence].
 	NeverRepairs bool
+	// RecoveryTime is how long after its heal a fault may still disturb writes.
+	RecoveryTime time.Duration
 	// TombstoneLifetime is the store's tombstone lifetime, for explanations, or 0 if unknown.
 	TombstoneLifetime time.Duration
 }
@@ -48,6 +50,7 @@ func (f FinalState) ConvergenceChecker() harness.Checker {
 func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, finalstate.StaleReplicaKind, finalstate.DivergentKind)
 	check := finalstate.NewConvergenceCheck[*operation, *operation](found, true)
+	check.NeverRepairs = f.NeverRepairs
 	for k := range keys {
 		state := f.classify(k)
 		kind := check.Add(state)
@@ -59,7 +62,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			if kind == finalstate.DivergentKind {
 				return k.explainDivergence(state)
 			}
-			m := state.Missing[0]
+			m := state.ClearestMissing()
 			a := k.explainMissingWrite(m.Write, state, state.DescribeLacking(m.From))
 			f.addLossTimeline(&a, k, m.Write, timeline.Windows(h.Shared()))
 			return a

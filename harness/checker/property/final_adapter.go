@@ -2,6 +2,7 @@ package property
 
 import (
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
@@ -69,6 +70,32 @@ func (f FinalState) writesMissingFrom(k *keyHistory, read *operation) []*operati
 		return last
 	}
 	return nil
+}
+
+// HasPartialWrite counts all writes under last-write-wins, where an earlier one may still win.
+func (k realTimeAdapter) HasPartialWrite() bool {
+	return k.hasPartialWrite(k.typ == Register && !k.rule.AnyWinner, k.rule.RecoveryTime)
+}
+
+// IsPartial is always true of a counter, whose reads do not say which add they lack.
+func (k realTimeAdapter) IsPartial(w *operation) bool {
+	return k.typ == Counter || finalstate.MayBePartial(w.inv.Time, w.end, k.rule.RecoveryTime, k.faults)
+}
+
+// hasPartialWrite reports whether a write of the key [finalstate.MayBePartial]. If writes replace the
+// whole value, it leaves out those that ended before the last unconditional write began.
+func (k *keyHistory) hasPartialWrite(writesReplace bool, recoveryTime time.Duration) bool {
+	var since time.Duration
+	for _, w := range k.acked {
+		if writesReplace && (w.inv.F == harness.Put || w.isDelete()) {
+			since = w.inv.Time
+		}
+	}
+
+	return slices.ContainsFunc(k.ops, func(w *operation) bool {
+		return w.isWrite() && w.outcome != harness.Fail && w.end >= since &&
+			finalstate.MayBePartial(w.inv.Time, w.end, recoveryTime, k.faults)
+	})
 }
 
 func (k realTimeAdapter) LateWritesExplain(reads []*operation) bool {

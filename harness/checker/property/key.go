@@ -76,6 +76,7 @@ type keyHistory struct {
 	name        string
 	typ         Type
 	history     []harness.Op          // the key's batch, for explanations
+	faults      []timeline.Window     // all that were attempted
 	ops         []*operation          // writes, and reads that succeeded
 	acked       []*operation          // writes that succeeded
 	byValue     map[string]*operation // writes by value; "" maps to the delete that may have been last
@@ -104,7 +105,7 @@ func (k *keyHistory) successfulReads() iter.Seq[*operation] {
 // an element may be in a list twice: a read would not say which append of that element it shows.
 func groupByKey(t Type, h []harness.Op) ([]*keyHistory, error) {
 	keys := make(map[string]*keyHistory)
-	all := calls.FromHistory(h)
+	all, faults := calls.FromHistory(h), timeline.Attempts(h)
 	ops := make([]operation, len(all))
 	for i, c := range all {
 		o := &ops[i]
@@ -121,7 +122,7 @@ func groupByKey(t Type, h []harness.Op) ([]*keyHistory, error) {
 
 		k := keys[o.inv.Key]
 		if k == nil {
-			k = &keyHistory{name: o.inv.Key, typ: t, history: h, byValue: make(map[string]*operation)}
+			k = &keyHistory{name: o.inv.Key, typ: t, history: h, faults: faults, byValue: make(map[string]*operation)}
 			keys[k.name] = k
 		}
 		if other := k.repeatedAppend(o); other != nil {

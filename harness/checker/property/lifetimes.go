@@ -44,6 +44,12 @@ func newExpiryModel(granularity time.Duration, h []harness.Op) expiryModel {
 // withoutClockFaults returns the lifetimes that values would have without faults.
 func (t expiryModel) withoutClockFaults() expiryModel { return expiryModel{granularity: t.granularity} }
 
+// withoutScripts returns the lifetimes that values would have if no fault script had set a clock.
+func (t expiryModel) withoutScripts() expiryModel {
+	t.scripts = nil
+	return t
+}
+
 // expiryMargin is how much earlier or later than its TTL a value may expire, as seen at a time. The
 // skew of any node counts. A skew also counts for a while after its heal, because a hybrid logical
 // clock stays ahead until real time has caught up.

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/checker/uptime"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
@@ -230,15 +230,7 @@ func (c *listingCheck) neverRepairs() bool { return c.terms.Repair == harness.Re
 // replicasMayDiffer reports whether a store without repair may have left some replica without the last
 // writes of a key. A sibling may stay behind whatever was written later.
 func (c *listingCheck) replicasMayDiffer(k *keyHistory) bool {
-	var since time.Duration
-	if len(k.acked) > 0 && !c.terms.Contexts {
-		since = k.acked[len(k.acked)-1].inv.Time
-	}
-
-	return c.neverRepairs() && slices.ContainsFunc(k.ops, func(w *operation) bool {
-		return w.isWrite() && w.outcome != harness.Fail && w.end >= since &&
-			(w.outcome == harness.Info || mayHaveMissedReplica(w.inv.Time, w.end, c.faults, c.terms.TimeLimits))
-	})
+	return c.neverRepairs() && k.hasPartialWrite(!c.terms.Contexts, uptime.AllowedRecoveryTime(c.terms.TimeLimits))
 }
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/isolation"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/optional"
@@ -87,9 +88,7 @@ func WithProperties(c harness.Checker, properties ...Property) Check {
 // ChecksForModel returns the checks that belong to a store's model. It fails if they leave one of the
 // model's properties unchecked. Convergence comes last, so that any other violation is the headline.
 func ChecksForModel(terms harness.Terms, offered []Check) ([]harness.Checker, error) {
-	wanted := slices.DeleteFunc(OfModel(terms.Model), func(p Property) bool {
-		return p == Convergence && terms.Repair == harness.RepairNever
-	})
+	wanted := OfModel(terms.Model)
 	missing := slices.Clone(wanted)
 	var selected, last []harness.Checker
 	for _, c := range offered {
@@ -121,9 +120,19 @@ func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // CheckBatches implements [batch.Checker].
 func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	f := allowForUnreadReplicas(ctx, c.terms, c.WithOwnIndex(), h, batch.Check(ctx, c.Checker, h))
+	f := batch.Check(ctx, c.Checker, h)
+	if slices.Equal(c.Properties, []Property{Convergence}) {
+		f = doubtLateConvergence(f, h.Outline())
+	} else {
+		f = allowForUnreadReplicas(ctx, c.terms, c.WithOwnIndex(), h, f)
+	}
+
 	for _, p := range c.Properties {
-		f.Properties = append(f.Properties, string(p))
+		name := string(p)
+		if p == Convergence {
+			name = finalstate.ClaimName(c.terms.Repair != harness.RepairNever)
+		}
+		f.Properties = append(f.Properties, name)
 	}
 	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
 		return allowForSlowConvergence(f, h.Outline(), c.terms.Repair)

@@ -6,6 +6,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/history/timeline"
 )
 
 // Writes are identified by their position in [index.Key.Writes].
@@ -26,7 +27,25 @@ func classify(k *index.Key, x *index.Index) finalState {
 
 // repairs reports whether the store claims that its replicas converge.
 func repairs(x *index.Index) bool {
-	return x.Terms.Forbids == nil || x.Terms.Forbids(finalstate.DivergentKind)
+	return !x.Terms.NeverRepairs && (x.Terms.Forbids == nil || x.Terms.Forbids(finalstate.DivergentKind))
+}
+
+// HasPartialWrite counts all writes, because a sibling may stay behind whatever was written later.
+func (k causalAdapter) HasPartialWrite() bool {
+	for i := range k.Writes {
+		if k.Writes[i].Effective() && k.IsPartial(i) {
+			return true
+		}
+	}
+	return false
+}
+
+func (k causalAdapter) IsPartial(write int) bool {
+	w, acked := &k.Writes[write], timeline.Forever
+	if w.Acked() {
+		acked = k.Times[w.Done]
+	}
+	return finalstate.MayBePartial(k.Times[w.Inv], acked, k.x.Terms.RecoveryTime, k.x.AttemptedFaults)
 }
 
 // mayStillChange reports whether a write that the key lacks may only be late.

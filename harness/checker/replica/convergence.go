@@ -23,7 +23,7 @@ func Convergence() harness.Checker { return index.NewKeyChecker("convergence", c
 func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 	found := x.Collect(finalstate.StaleReplicaKind, finalstate.DivergentKind, finalstate.MissingReplicaKind)
 	check := finalstate.NewConvergenceCheck[index.CopyRead, int](found, x.Terms.ThroughNodes)
-	check.PendingWork = x.PendingWork
+	check.PendingWork, check.NeverRepairs = x.PendingWork, x.Terms.NeverRepairs
 
 	var took []time.Duration
 	slowest := make(map[string]time.Duration)

@@ -83,6 +83,11 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	}
 
 	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Model))
+	if s.Claims != nil {
+		if c, err := s.Claims(thirdparty.DefaultSettings(s.Settings)); err == nil && c.Repair == harness.RepairNever {
+			b.WriteString("  but with repair: never, nodes may disagree where a fault or an error has disturbed a write\n")
+		}
+	}
 	describeModels(b, s)
 	for _, w := range s.Weaker {
 		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Model))

@@ -96,7 +96,7 @@ func NotExercised(name, why string) harness.ClaimResult {
 
 // NotClaimed returns the result of a kind of convergence, for a store that never repairs.
 func NotClaimed(name string) harness.ClaimResult {
-	r := NotExercised(name, "the store never repairs its replicas, so they may stay different")
+	r := NotExercised(name, "the store never repairs its replicas, so a fault may leave them different")
 	r.Outcome = harness.ClaimNotClaimed
 	return r
 }

@@ -59,7 +59,7 @@ func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]strin
 		return nil, err
 	}
 
-	needsFaults := w.Terms.Has(harness.PutTTL)
+	needsFaults := w.Terms.Has(harness.PutTTL) || f.opts.neverRepairs()
 	// A store that has answered no get-local lacks that function, so waiting for it would not help.
 	lacksGetLocal := w.LocalReads && !slices.ContainsFunc(h.Outline(), isFinalCopy)
 	keep := func(op *harness.Op) bool {
