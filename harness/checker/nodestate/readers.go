@@ -13,8 +13,9 @@ import (
 
 // FinalReadSummary describes which keys the nodes could read at the end of a run.
 type FinalReadSummary struct {
-	// Failed has the keys with an acknowledged write whose last read has failed on every node. The
-	// key with the latest failure comes first. Reads that the runner has skipped do not count.
+	// Failed has the keys with an acknowledged write whose last read has failed on every node or, if
+	// there are none, on some node. The key with the latest failure comes first. Reads that the runner
+	// has skipped do not count.
 	Failed []UnreadableKey
 	// ReadableKey is a key whose last read has succeeded on every node, or "".
 	ReadableKey string
@@ -22,11 +23,13 @@ type FinalReadSummary struct {
 	LastRecovery time.Duration
 }
 
-// An UnreadableKey is a key that no node could read.
+// An UnreadableKey is a key that some nodes could not read.
 type UnreadableKey struct {
 	Key         string
 	Nodes       []harness.NodeID // sorted
 	LastFailure *harness.Op
+	// IsReadElsewhere is set if other nodes could read the key.
+	IsReadElsewhere bool
 }
 
 // SummarizeFinalReads summarizes the final reads of a history. The result is empty if all have
@@ -71,10 +74,18 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 
 	byIndex := func(a, b *harness.Op) int { return cmp.Compare(a.Index, b.Index) }
 	for key, byNode := range failures {
-		if written[key] && !mayBeReadable[key] {
+		if written[key] {
 			last := slices.MaxFunc(slices.Collect(maps.Values(byNode)), byIndex)
-			reads.Failed = append(reads.Failed, UnreadableKey{key, slices.Sorted(maps.Keys(byNode)), last})
+			reads.Failed = append(reads.Failed, UnreadableKey{
+				Key: key, Nodes: slices.Sorted(maps.Keys(byNode)), LastFailure: last, IsReadElsewhere: mayBeReadable[key],
+			})
 		}
+	}
+
+	// A key that no node can read is the worse failure, so the others are left out beside it.
+	isReadElsewhere := func(k UnreadableKey) bool { return k.IsReadElsewhere }
+	if nowhere := slices.DeleteFunc(slices.Clone(reads.Failed), isReadElsewhere); len(nowhere) > 0 {
+		reads.Failed = nowhere
 	}
 	slices.SortFunc(reads.Failed, func(a, b UnreadableKey) int { return byIndex(b.LastFailure, a.LastFailure) })
 	return reads

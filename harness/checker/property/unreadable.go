@@ -15,7 +15,7 @@ import (
 	"cartwheel/internal/plaintext"
 )
 
-// checkUnreadableKeys records the keys with acknowledged writes that no node can read any more,
+// checkUnreadableKeys records the keys with acknowledged writes that nodes cannot read any more,
 // although the nodes read other keys. It returns the headline for these keys, or "".
 func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 	if len(rc.nodesFailingFinalReads()) == 0 {
@@ -31,8 +31,17 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 		return ""
 	}
 
-	summary = fmt.Sprintf("%s with acknowledged writes can no longer be read through any node: %q",
-		story.Count(len(reads.Failed), "key", "keys"), plaintext.Truncate(retried.LastFailure.Error, quotedErrorLenMax))
+	through := "any node"
+	if retried.IsReadElsewhere { // only the nodes of the retried key have been probed
+		through = story.Nodes(retried.Nodes)
+		reads.Failed = slices.DeleteFunc(reads.Failed, func(k nodestate.UnreadableKey) bool {
+			return !slices.Equal(k.Nodes, retried.Nodes)
+		})
+	}
+
+	summary = fmt.Sprintf("%s with acknowledged writes can no longer be read through %s: %q",
+		story.Count(len(reads.Failed), "key", "keys"), through,
+		plaintext.Truncate(retried.LastFailure.Error, quotedErrorLenMax))
 	if doubt := rc.doubtAboutUnreadable(reads); doubt != "" {
 		rc.doubts = slices.Insert(rc.doubts, 0, summary+", but "+doubt)
 		return ""
@@ -54,10 +63,32 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 		return "a fault has damaged or replaced a disk"
 	case !rc.hasReadAnyValue():
 		return "no read has ever returned a value, so the client may be wrong: run 'cartwheel client check'"
+	case retried.IsReadElsewhere && !rc.beganToFailAfterFault(retried.LastFailure.Node):
+		return "that did not begin with a fault, so a node may serve only its own keys: let the client follow redirects"
 	case reads.LastRecovery > waitEnd-(waitEnd-loadEnd)/3:
 		return "other keys were still becoming readable: raise --settle to wait longer"
 	}
 	return rc.doubtAboutKeys(retried.LastFailure.Error, retried.LastFailure.ErrorKind, loadEnd)
+}
+
+// beganToFailAfterFault reports whether a node had answered requests before the first fault, and had
+// failed none of its reads.
+func (rc *recoveryCheck) beganToFailAfterFault(n harness.NodeID) (hasAnswered bool) {
+	faults := timeline.Attempts(rc.outline)
+	if len(faults) == 0 {
+		return false
+	}
+
+	for op := range rc.history.Lines() {
+		switch {
+		case op.Process < 0 || op.Node != n || op.Kind == harness.Invoke || op.Time >= faults[0].Begun:
+		case op.Kind == harness.OK:
+			hasAnswered = true
+		case !op.Changes():
+			return false
+		}
+	}
+	return hasAnswered
 }
 
 func (rc *recoveryCheck) hasReadAnyValue() bool {
@@ -101,9 +132,14 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.UnreadableKey) harness.
 		a.Ops = append(a.Ops, probed.UnreadableProof...)
 	}
 
+	state := "no node can read the key"
+	if key.IsReadElsewhere {
+		state = story.Nodes(key.Nodes) + " cannot read the key"
+	}
+
 	a.Story = []string{
-		fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end no node can read the key.",
-			story.Subject(*write), key.Key, story.Time(loss.Acked)),
+		fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end %s.",
+			story.Subject(*write), key.Key, story.Time(loss.Acked), state),
 		fmt.Sprintf("At %s, reads through %s still failed with %q, although other keys could be read.",
 			story.Time(key.LastFailure.Time), story.Nodes(key.Nodes), key.LastFailure.Error),
 		"Note: if the store needs longer to serve all keys again, raise --settle.",

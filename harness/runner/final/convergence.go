@@ -42,6 +42,7 @@ type convergenceCheck struct {
 	repeat    keyFilter // reads the keys once more in the same round, and returns the wrong ones
 	stillWait keyFilter // returns those of the unconverged keys that are worth another round
 
+	isOfPrefixes  bool // the keys are the prefixes of listings
 	haveDisagreed bool // the keys have disagreed before this round
 }
 
@@ -74,7 +75,10 @@ func (f *keyReader) rereadUntilConverged(
 			return keys, false, err
 		}
 
-		w.repairAgainAt, w.isInterrupted = f.repairAgainAt, ctx.Err() != nil
+		if w.repairAgainAt, err = f.secondRepairTime(keys, check.isOfPrefixes); err != nil {
+			return keys, false, err
+		}
+		w.isInterrupted = ctx.Err() != nil
 		w.lacksNode = f.hasUnresponsiveNode() || f.HasNodeExitedForGood(ctx)
 		w.failsPermanently = f.AllNodesFailPermanently(ctx, w.rounds[0].end)
 		check.haveDisagreed = true
@@ -85,7 +89,7 @@ func (f *keyReader) rereadUntilConverged(
 		case repairAgain:
 			f.runRepairCommand(ctx, harness.Final)
 			f.awaitQuiescence(ctx)
-			f.repairAgainAt, w.rounds = 0, nil
+			f.repairAgainAt, f.disagreements, w.rounds = 0, disagreements{}, nil
 		case readAgain:
 			f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
 			f.awaitNextRound(ctx, w.rounds[0].end, now, max(w.deadline, now+rereadPause))

@@ -17,7 +17,7 @@ import (
 // refusalProbeKeysMax is how many new keys are written in search of a second key that refuses writes.
 const refusalProbeKeysMax = 64
 
-// probeUnreadableKey retries one of the keys whose final reads have failed on every node.
+// probeUnreadableKey retries one of the keys whose final reads have failed, on the nodes where they have.
 func (f writeProber) probeUnreadableKey(ctx context.Context, reads nodestate.FinalReadSummary) {
 	if len(reads.Failed) == 0 {
 		return

@@ -47,7 +47,9 @@ func (f *keyReader) listUntilConverged(
 
 	l := lister{f, scans}
 	prefixes, mayConverge, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
-		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings, haveDisagreed: haveDisagreed})
+		convergenceCheck{
+			readRound: l.listRound, repeat: l.repeatListings, isOfPrefixes: true, haveDisagreed: haveDisagreed,
+		})
 	return len(prefixes), mayConverge, err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
@@ -14,6 +15,9 @@ import (
 // readAheadKeysMin keys are read one at a time. For more, that would take minutes on a busy machine,
 // where each request first waits for a processor.
 const readAheadKeys, readAheadKeysMin = 256, 16
+
+// readAheadTime limits each reading ahead, so that slow reads do not delay [keyReader.readDueKeys].
+const readAheadTime = time.Second
 
 type keyOnNode struct {
 	key  string
@@ -47,11 +51,13 @@ func (r *phase) readThroughNode(
 // [keyReader.readReplica]. The history lines of these reads are then written late. That is sound:
 // all clients have ended, and the reads of each key keep their order. The first failure ends the
 // reading ahead, and readReplica repeats the failed read when it gets to that key.
-func (f *keyReader) readAhead(ctx context.Context, keys []string) {
-	f.prefetched = nil
+//
+// readAhead returns after how many of the keys to call it again.
+func (f *keyReader) readAhead(ctx context.Context, keys []string) (covered int) {
+	f.prefetched, keys = nil, keys[:min(len(keys), readAheadKeys)]
 	readers := optional.TraitsOf(f.opts.Target).ConcurrentReads
 	if readers == 0 || f.opts.Workload.FinalRead != nil {
-		return
+		return len(keys)
 	}
 
 	f.prefetched = make(map[keyOnNode]finalReadResult)
@@ -85,11 +91,15 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 		return err == nil
 	}
 
+	end := f.Now() + readAheadTime
 	for range readers {
 		reading.Go(func() {
 			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
 				if !read(keys[i]) {
 					next.Store(int64(len(keys)))
+				}
+				if f.Now() > end {
+					return
 				}
 			}
 		})
@@ -99,4 +109,5 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 	for _, done := range failures {
 		f.recordSideRequest(done)
 	}
+	return min(int(next.Load()), len(keys))
 }

@@ -38,6 +38,9 @@ type keyReader struct {
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
 
+	disagreements     disagreements
+	indeterminateKeys *[]string // see [keyReader.keysWithIndeterminateWrites]
+
 	agreeingSince          time.Duration // the start of the last round, or the last disagreement in it
 	longestBrokenAgreement time.Duration // see [keyReader.agreementTime]
 
@@ -89,6 +92,10 @@ func (r *phase) readUntilConverged(ctx context.Context, reader harness.ReplicaRe
 	}
 	if err == nil && !mayConverge && r.load.HadScans {
 		left, mayConverge, err = f.awaitListingsConverged(ctx, deadline, left+f.lostKeys == 0)
+	}
+	if key := f.disagreements.overdue; key != "" && f.disagreements.byKey[key] == nil && left+f.lostKeys == 0 {
+		r.AddProblem(doubt.StillConverging, "key %s converged only after the time to settle had passed: "+
+			"raise --settle if the store may take longer", key)
 	}
 	if !mayConverge || !r.opts.Observed {
 		return nil, err
@@ -193,26 +200,37 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 		f.readCopies(ctx, keys[:min(len(keys), diagnosticCopyKeysMax)])
 	}
 
+	answers := make(map[string][]string) // of the keys that all nodes have answered
+	prefetchedUntil := 0
 	for i, key := range keys {
 		if ctx.Err() != nil {
 			f.recordUnreadKeys(len(keys) - i)
 			return slices.Clone(keys), nil
 		}
-		if i%readAheadKeys == 0 && len(keys) >= readAheadKeysMin {
-			f.readAhead(ctx, keys[i:min(i+readAheadKeys, len(keys))])
+		if i == prefetchedUntil && len(keys) >= readAheadKeysMin {
+			prefetchedUntil += f.readAhead(ctx, keys[i:])
 		}
-		replicasAgree, err := f.readAndCompareReplicas(ctx, key)
+		distinct, allAnswered, err := f.readOnReplicas(ctx, key)
 		if err != nil {
 			return nil, err
 		}
-		if !replicasAgree {
+		if !allAnswered || len(distinct) > 1 && !f.quiescent {
 			left = append(left, key)
 		}
+
+		if allAnswered && f.opts.Observed && f.opts.Workload.UnconvergedKeys != nil {
+			answers[key] = distinct
+			if len(distinct) > 1 {
+				f.noteDisagreement(key, distinct)
+			}
+		}
+		f.readDueKeys(ctx)
 	}
 
 	if f.opts.Workload.UnconvergedKeys == nil {
 		return left, nil
 	}
+	defer func() { f.noteRound(answers, left) }()
 
 	left, err = f.unconvergedKeys(ctx, keys)
 	if err != nil || len(left) == 0 || !f.opts.neverRepairs() {

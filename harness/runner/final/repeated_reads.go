@@ -78,12 +78,14 @@ func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []s
 		f.rand.Shuffle(len(chunk), func(i, j int) { chunk[i], chunk[j] = chunk[j], chunk[i] })
 
 		f.prefetched = nil
-		if len(keys) >= readAheadKeysMin {
-			f.readAhead(ctx, chunk)
-		}
+		prefetchedUntil := 0
+		for i, key := range chunk {
+			if i == prefetchedUntil && len(keys) >= readAheadKeysMin {
+				prefetchedUntil += f.readAhead(ctx, chunk[i:])
+			}
 
-		for _, key := range chunk {
 			f.CountStep()
+			f.readDueKeys(ctx)
 			hasNewAnswer, err := f.repeatReadsOfKey(ctx, key)
 			if hasNewAnswer {
 				changed = append(changed, key)

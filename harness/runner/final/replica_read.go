@@ -15,29 +15,26 @@ import (
 	"cartwheel/internal/panics"
 )
 
-// readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
-// the replicas are equal, or the store has reported quiescence.
-func (f *keyReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
-	distinctAnswers, failed := 0, false
+// readOnReplicas reads a key on all its replicas, and returns their distinct answers. A damaged node
+// need not answer.
+func (f *keyReader) readOnReplicas(ctx context.Context, key string) (distinct []string, allAnswered bool, err error) {
+	allAnswered = true
 	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
 		op, err := f.readReplica(ctx, n, key)
 		if err != nil {
-			return false, err
-		}
-		if op.Kind != harness.OK && f.isDamaged(n) {
-			continue
+			return nil, false, err
 		}
 		if op.Kind != harness.OK {
-			failed = true
-		} else if f.answers.add(key, op.CopyState()) {
-			distinctAnswers++
+			allAnswered = allAnswered && f.isDamaged(n)
+		} else if answer := op.CopyState(); f.answers.add(key, answer) {
+			distinct = append(distinct, answer)
 		}
 	}
 
-	if distinctAnswers == 0 {
+	if len(distinct) == 0 {
 		f.answers.failedKeys[key] = true
 	}
-	return !failed && (distinctAnswers <= 1 || f.quiescent), nil
+	return distinct, allAnswered, nil
 }
 
 // replicasOf returns the nodes through which a key is read. If they are not known, it records that
@@ -100,8 +97,7 @@ func (f *keyReader) sendWithRetries(
 ) (done harness.Op, took time.Duration) {
 	const retriesMax, futileRetriesMax = 5, 2
 
-	mayRetry := f.opts.Observed && len(f.node(op.Node).errors) == 0 && !f.isDamaged(op.Node) &&
-		f.node(op.Node).futileRetries < futileRetriesMax
+	mayRetry := f.opts.Observed && !f.isDamaged(op.Node) && f.node(op.Node).futileRetries < futileRetriesMax
 	for retries := 0; ; retries++ {
 		sent := f.Now()
 		done = f.sendFinalRead(ctx, op, custom)

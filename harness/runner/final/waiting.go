@@ -18,11 +18,9 @@ type round struct {
 
 // A wait has the facts that decide whether to keep waiting for keys that have not converged.
 type wait struct {
-	rounds   []round // at least one
-	deadline time.Duration
-	// repairAgainAt is when to run the store's repair command once more, or 0. A write that was still
-	// on its way may have arrived after the first repair.
-	repairAgainAt time.Duration
+	rounds        []round // at least one
+	deadline      time.Duration
+	repairAgainAt time.Duration // see [keyReader.secondRepairTime]
 
 	isInterrupted    bool
 	lacksNode        bool // a node that must serve has stopped answering

@@ -30,7 +30,7 @@ type writeProber struct {
 
 // probeWritesAndKeys probes the nodes that must take writes, and the keys whose writes have timed
 // out. If all is well there, it looks for keys that refuse writes. Before any write can repair a key,
-// it probes a key that no node could read.
+// it probes a key that nodes could not read.
 func (f writeProber) probeWritesAndKeys(ctx context.Context, nodes []harness.NodeID) {
 	intact := len(nodes) == len(f.Members()) && !slices.ContainsFunc(nodes, f.isDamaged)
 	if intact {
