@@ -264,6 +264,11 @@ func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd ti
 		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
 	}
 
+	claimed := "The store claims that copies converge without reads."
+	if s.terms.Repair == harness.RepairByOperator {
+		claimed = "The store's repair command had succeeded, so its copies must converge."
+	}
+
 	evidence := slices.Concat(p.copies, k.acked[max(0, len(k.acked)-1):])
 	return harness.Anomaly{
 		Key: k.name,
@@ -272,7 +277,7 @@ func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd ti
 			fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.",
 				k.name, what, formatSeconds(p.copies[0].end-loadEnd)),
 			strings.Join(held, ", ") + ".",
-			"The store claims that copies converge without reads. If it is slower, raise --settle.",
+			claimed + " If it is slower, raise --settle.",
 		},
 	}
 }
