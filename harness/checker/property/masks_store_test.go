@@ -20,6 +20,8 @@ type ringStore struct {
 	words []string
 	send  func(from, to harness.NodeID) bool // whether a packet arrives
 
+	script idleScript
+
 	mu           sync.Mutex
 	log          map[string][]ringWrite
 	writes, gets int
@@ -213,7 +215,7 @@ func (r *ringStore) write(op harness.Op) error {
 		arrives: map[harness.NodeID]time.Time{nodes[0]: now, nodes[1]: now, nodes[2]: now},
 		listed:  !deletes || r.has("lists-deleted"), through: op.Node,
 	}
-	if op.TTL > 0 && !r.has("never-expires") {
+	if op.TTL > 0 && !r.has("never-expires") && (!r.has("keeps-values-of-faults") || !r.script.isActive.Load()) {
 		w.expires = now.Add(op.TTL)
 	}
 	if op.TTL > 0 && r.has("expires-at-once") {

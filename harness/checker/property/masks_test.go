@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -77,19 +78,24 @@ var masks = []struct {
 }
 
 // idleScript is a user's fault script that does nothing.
-type idleScript struct{ nemesis.Pause }
+type idleScript struct {
+	nemesis.Pause
+	isActive atomic.Bool
+}
 
-func (*idleScript) Inject(
+func (script *idleScript) Inject(
 	_ context.Context, _ harness.Cluster, _ harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
+	script.isActive.Store(true)
 	return harness.Evidence{
 		Injected: now(), Probes: []harness.Probe{{When: "during", Want: true, Got: true, Time: now()}},
 	}, nil
 }
 
-func (*idleScript) Heal(
+func (script *idleScript) Heal(
 	_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
+	script.isActive.Store(false)
 	e.Healed = now()
 	return nil
 }
@@ -177,7 +183,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 
 		for i := 0; i < 3 && store.has("idle-script"); i++ {
 			at := s/10 + time.Duration(i)*load/3
-			o.Nemesis = new(idleScript)
+			o.Nemesis = &store.script
 			o.Schedule = append(o.Schedule, harness.Fault{
 				ID: fmt.Sprint("f", i), Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1],
 				Start: at, Stop: at + s/2,
@@ -220,6 +226,21 @@ func TestNoMaskHidesADefect(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestFaultScriptLeavesWrongLifetimesUndecided(t *testing.T) {
+	const seeds = 6
+	undecided := 0
+	for seed := range uint64(seeds) { // few values get a TTL while a script is active
+		res := runRing(t, seed, "ttl", "idle-script", "keeps-values-of-faults")
+		if c := claimNamed(res.Claims, "no late expiry"); len(c.Exempt) > 0 || c.Outcome != harness.ClaimHeld {
+			expectResult(t, res, harness.Unknown, "a fault script may have set a clock")
+			undecided++
+		}
+	}
+	if undecided == 0 {
+		t.Errorf("none of %d runs has seen a value outlive its TTL", seeds)
 	}
 }
 

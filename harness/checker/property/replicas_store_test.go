@@ -1,6 +1,7 @@
 package property_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -48,6 +49,7 @@ const (
 	antiEntropy    repairPolicy = "background" // all writes at once, after repairTime
 	operatorRepair repairPolicy = "command"
 	failingRepair  repairPolicy = "failing-command"
+	skippingRepair repairPolicy = "skipping-command" // its first run on each node skips half of the keys
 )
 
 // A replicaDesign describes a [replicatedStore].
@@ -66,6 +68,14 @@ type replicaDesign struct {
 	blindShare     float64 // of reads that find nothing
 	listsNothing   bool
 	isUnreadable   func(key string) bool
+
+	sendsNothing      bool          // a write stays on the node that got it
+	inventsValues     bool          // each read of a written key returns a new value
+	lastArrivalWins   bool          // each replica applies writes in the order in which they reach it
+	lag               time.Duration // how late the write of one key reaches the last replica
+	cannotReadMissed  bool          // the last node cannot read the keys whose writes it has missed
+	refusesNothing    bool          // with overlappingQuorums, the last node forwards its writes
+	appliesWritesLate bool          // a refused write reaches its only replica after the first repair
 }
 
 // A replicatedStore has the data types of a [fakeStore] on three replicas. The last one misses the
@@ -73,13 +83,15 @@ type replicaDesign struct {
 // true state.
 type replicatedStore struct {
 	replicaDesign
-	data    *fakeStore // only computes states
-	started time.Time
+	data        *fakeStore // only computes states
+	started     time.Time
+	takesProbes bool // see probesFrom
 
 	mu               sync.Mutex
 	rand             *rand.Rand
 	logs             map[string][]*replicatedWrite
 	writeCount, turn int
+	repairs          int // runs of the repair command
 }
 
 // probesFrom is a time after the load. Later writes are probes that follow the final reads. They are
@@ -88,7 +100,8 @@ const probesFrom = 20 * time.Second
 
 type replicatedWrite struct {
 	version
-	arrivals [replicaCount]time.Duration
+	arrivals  [replicaCount]time.Duration
+	wasMissed bool // by the last replica
 }
 
 func (r *replicatedStore) now() time.Duration { return time.Since(r.started) }
@@ -119,19 +132,31 @@ func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.R
 		reading.Listing = r.scan(*op.Page, r.chooseReplicas(n))
 	case op.F == harness.Get && r.isUnreadable != nil && r.isUnreadable(op.Key):
 		return reading, errors.New("no two replicas agree")
+	case op.F == harness.Get && r.cannotReadMissed && n == "n3" &&
+		slices.ContainsFunc(r.logs[op.Key], func(w *replicatedWrite) bool { return w.wasMissed }):
+		return reading, errors.New("cannot decode the record")
+	case op.F == harness.Get && r.inventsValues && len(r.logs[op.Key]) > 0:
+		reading.Siblings = []harness.Sibling{{Value: r.now().String()}}
+	case op.F == harness.GetLocal:
+		reading = r.stateOn(op.Key, slices.Index(replicaNames, n))
 	case op.F == harness.Get && r.blindShare > 0 && r.rand.Float64() < r.blindShare:
 	case op.F == harness.Get:
 		reading = r.stateOn(op.Key, r.chooseReplicas(n)...)
 		r.repairAfterRead(op.Key)
-	case r.reads == overlappingQuorums && n == "n3" && r.outageStart <= r.now() && r.now() < r.outageEnd:
+	case r.reads == overlappingQuorums && !r.refusesNothing && n == "n3" &&
+		r.outageStart <= r.now() && r.now() < r.outageEnd:
 		r.writeCount++
-		repaired := r.arrivalAt(replicaCount - 1)
+		repaired, applied := r.arrivalAt(replicaCount-1), time.Duration(0)
+		if r.appliesWritesLate {
+			applied = r.outageEnd + 2*time.Second
+		}
 		r.logs[op.Key] = append(r.logs[op.Key], &replicatedWrite{
-			version: newVersion(r.writeCount, "", op), arrivals: [replicaCount]time.Duration{repaired, repaired, 0},
+			version:  newVersion(r.writeCount, "", op),
+			arrivals: [replicaCount]time.Duration{repaired, repaired, applied},
 		})
 		return reading, errors.New("too few replicas")
-	case r.now() < probesFrom:
-		reading = r.write(op)
+	case r.now() < probesFrom || r.takesProbes:
+		reading = r.write(n, op)
 	}
 
 	if op.Page == nil && r.rand.Float64() < r.failureShare {
@@ -165,8 +190,14 @@ func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {
 // stateOn merges the copies of a key on some replicas.
 func (r *replicatedStore) stateOn(key string, replicas ...int) harness.Reading {
 	var log []version
-	now := r.now()
-	for _, w := range r.logs[key] {
+	now, writes := r.now(), r.logs[key]
+	if r.lastArrivalWins {
+		writes = slices.SortedStableFunc(slices.Values(writes), func(a, b *replicatedWrite) int {
+			return cmp.Compare(a.arrivals[replicas[0]], b.arrivals[replicas[0]])
+		})
+	}
+
+	for _, w := range writes {
 		if slices.ContainsFunc(replicas, func(i int) bool { return w.arrivals[i] <= now }) {
 			log = append(log, w.version)
 		}
@@ -185,17 +216,26 @@ func (r *replicatedStore) repairAfterRead(key string) {
 	}
 }
 
-// Exec runs the repair command, which sends every write to all replicas if the store has one.
-func (r *replicatedStore) Exec(context.Context, harness.NodeID, []string) (string, int, error) {
+// Exec runs "admin idle", or the repair command, which sends the writes of each replica to all others
+// if the store has one.
+func (r *replicatedStore) Exec(_ context.Context, _ harness.NodeID, command []string) (string, int, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if r.repair == failingRepair {
+	switch {
+	case slices.Contains(command, "idle") && r.now() < r.outageEnd+r.repairTime:
+		return "hints are pending", 1, nil
+	case slices.Contains(command, "idle"):
+		return "", 0, nil
+	case r.repair == failingRepair:
 		return "no such keyspace", 1, nil
 	}
-	for _, log := range r.logs {
-		for _, w := range log {
-			if r.repair == operatorRepair {
+
+	r.repairs++
+	for i, key := range slices.Sorted(maps.Keys(r.logs)) {
+		isRepaired := r.repair == operatorRepair || r.repair == skippingRepair && (i%2 == 0 || r.repairs > replicaCount)
+		for _, w := range r.logs[key] {
+			if isRepaired && slices.Min(w.arrivals[:]) <= r.now() {
 				w.arriveBy([replicaCount]time.Duration{})
 			}
 		}
@@ -210,7 +250,7 @@ func (w *replicatedWrite) arriveBy(times [replicaCount]time.Duration) {
 }
 
 // write stores a write on the first replica, and sends it to the others.
-func (r *replicatedStore) write(op harness.Op) (reading harness.Reading) {
+func (r *replicatedStore) write(n harness.NodeID, op harness.Op) (reading harness.Reading) {
 	r.writeCount++
 	w := &replicatedWrite{version: newVersion(r.writeCount, "", op)}
 	if r.rand.Float64() < r.dropShare {
@@ -220,6 +260,9 @@ func (r *replicatedStore) write(op harness.Op) (reading harness.Reading) {
 	for i := 1; i < replicaCount; i++ {
 		w.arrivals[i] = r.arrivalAt(i)
 	}
+	w.wasMissed = r.outageStart <= r.now() && r.now() < r.outageEnd
+	r.delayArrivals(w, slices.Index(replicaNames, n), op.Key)
+
 	for _, older := range r.logs[op.Key] { // a version carries its causal past
 		if slices.Contains(w.replaces, older.id) {
 			older.arriveBy(w.arrivals)
@@ -233,6 +276,22 @@ func (r *replicatedStore) write(op harness.Op) (reading harness.Reading) {
 		}
 	}
 	return reading
+}
+
+// delayArrivals applies the defects of replication to a write that a coordinator has got.
+func (r *replicatedStore) delayArrivals(w *replicatedWrite, coordinator int, key string) {
+	switch {
+	case r.sendsNothing:
+		w.arrivals = [replicaCount]time.Duration{never, never, never}
+		w.arrivals[coordinator] = r.now()
+	case r.lastArrivalWins:
+		for i := range w.arrivals {
+			w.arrivals[i] = max(w.arrivals[i], r.now()+r.delay)
+		}
+		w.arrivals[coordinator] = r.now()
+	case r.lag > 0 && strings.HasSuffix(key, "-u1"):
+		w.arrivals[replicaCount-1] = r.now() + r.lag
+	}
 }
 
 func (r *replicatedStore) arrivalAt(replica int) time.Duration {
