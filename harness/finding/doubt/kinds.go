@@ -90,7 +90,7 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	FaultNotInjected: {Setup, runLonger},
 	FaultBypassed: {Setup, "check with 'cartwheel doctor' that the store's traffic uses " +
 		"the network that the faults affect"},
-	UnreadReplicas: {Setup, `name a command in the field "repair" that makes the replicas equal, or test without faults`},
+	UnreadReplicas: {Setup, `give the client get-local, name a command in the field "repair", or test without faults`},
 
 	NotStarted:     {Store, "check the node's address and port, and read the node's log"},
 	NotServing:     {Store, "read the nodes' logs to see why the store stopped serving"},
