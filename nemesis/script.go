@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/secret"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -169,6 +170,7 @@ type scriptCall struct {
 const (
 	scriptTimeout         = 30 * time.Second // of one call
 	scriptOutputTailBytes = 1 << 10          // bytes of trailing output quoted in an error
+	scriptOutputReadBytes = 64 << 10         // bytes of trailing output searched for secrets
 	scriptVerifyTimeout   = 5 * time.Second  // for the effect of "start" or "stop" to show
 )
 
@@ -248,14 +250,27 @@ func (s scriptCall) runProgram(ctx context.Context, action string) (status int, 
 		return 0, "", err
 	}
 
-	end := make([]byte, min(info.Size(), scriptOutputTailBytes))
+	end := make([]byte, min(info.Size(), scriptOutputReadBytes))
 	if _, err := log.ReadAt(end, info.Size()-int64(len(end))); err != nil {
 		return 0, "", err
 	}
-	if words := strings.Fields(strings.ToValidUTF8(string(end), "")); len(words) > 0 {
-		tail = ": " + strings.Join(words, " ")
+	return cmd.ProcessState.ExitCode(), quoteScriptOutput(string(end)), nil
+}
+
+// quoteScriptOutput returns the last words of an output. The syntax of a secret needs whole lines,
+// so it masks those first. The runner masks the secrets that it knows, so no word may be cut.
+func quoteScriptOutput(output string) (tail string) {
+	words := strings.Fields(strings.ToValidUTF8(secret.Set{}.Mask(output), ""))
+	for _, word := range slices.Backward(words) {
+		if len(tail)+len(word) > scriptOutputTailBytes {
+			break
+		}
+		tail = " " + word + tail
 	}
-	return cmd.ProcessState.ExitCode(), tail, nil
+	if tail == "" {
+		return ""
+	}
+	return ":" + tail
 }
 
 // environment tells the program where the affected nodes are. Lists are in the order of its

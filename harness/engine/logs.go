@@ -1,9 +1,7 @@
 package engine
 
 import (
-	"bufio"
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,10 +10,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/google/renameio/v2"
-
 	"cartwheel/harness"
-	"cartwheel/internal/secret"
 )
 
 // clientsLog is where a run keeps what client programs print to standard error.
@@ -26,8 +21,6 @@ const clientsLog = "logs/clients.log"
 type clientLog struct {
 	mu   sync.Mutex // guards path; a write to a file is short
 	path string
-
-	secrets secret.Set
 }
 
 // captureRunDir notes where the run's folder is, before others are told.
@@ -60,60 +53,11 @@ func (l *clientLog) Write(p []byte) (int, error) {
 		return 0, err
 	}
 
-	_, err = f.WriteString(l.secrets.Mask(string(p)))
+	_, err = f.Write(p)
 	if cerr := f.Close(); err == nil {
 		err = cerr
 	}
 	return len(p), err
-}
-
-// maskSecretsInLogs masks the secrets in the logs of a run's folder.
-func maskSecretsInLogs(dir string, set secret.Set) error {
-	if len(set) == 0 {
-		return nil
-	}
-	logs := filepath.Join(dir, filepath.Dir(clientsLog))
-	files, err := os.ReadDir(logs)
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	for _, f := range files {
-		err = errors.Join(err, maskSecretsInFile(filepath.Join(logs, f.Name()), set))
-	}
-	return err
-}
-
-func maskSecretsInFile(path string, set secret.Set) error {
-	from, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = from.Close() }() // it was only read
-
-	to, err := renameio.NewPendingFile(path,
-		renameio.WithExistingPermissions(), renameio.WithTempDir(filepath.Dir(path)))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = to.Cleanup() }() // has work to do only after another error
-
-	r, w := bufio.NewReader(from), bufio.NewWriter(to)
-	for err == nil {
-		var lines []byte
-		for err == nil && len(lines) < 64<<10 {
-			var line []byte
-			line, err = r.ReadBytes('\n')
-			lines = append(lines, line...)
-		}
-		_, _ = w.WriteString(set.Mask(string(lines))) // Flush returns the error
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	if err := errors.Join(err, w.Flush()); err != nil {
-		return err
-	}
-	return to.CloseAtomicallyReplace()
 }
 
 // nodeLogTail says what a node had printed in the end, by the log that the run in that folder has

@@ -118,16 +118,3 @@ func TestNodeLogTailIsTheEndOfTheLog(t *testing.T) {
 		t.Errorf("got %q, want \"there is no log of n1\"", got)
 	}
 }
-
-func TestSecretsAreMaskedInTheLogsOfNodes(t *testing.T) {
-	dir := t.TempDir()
-	log, filler := filepath.Join(dir, "logs", "n1.log"), strings.Repeat("line\n", 20_000)
-	if os.Mkdir(filepath.Dir(log), 0o700) != nil ||
-		os.WriteFile(log, []byte("a s3cret\n"+filler+"s3cret"), 0o600) != nil {
-		t.Fatal("the log was not written")
-	}
-	err := maskSecretsInLogs(dir, map[string]string{"A": "s3cret"})
-	if got, _ := os.ReadFile(log); err != nil || string(got) != "a ***\n"+filler+"***" {
-		t.Errorf("got %d bytes, %v; want the whole log with both secrets masked", len(got), err)
-	}
-}

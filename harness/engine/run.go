@@ -177,7 +177,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 			"shorten their lifetime in the store, or raise --time", t.Time, pace.Tombstones)
 	}
 
-	log := &clientLog{secrets: env.Secrets}
+	log := &clientLog{}
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
 		Clients: (t.Concurrency + len(addresses) - 1) / len(addresses), Notef: r.Notef,
@@ -205,7 +205,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Recovery:      info.Recovery,
 		Dir:           env.ResultsDir,
 		Keep:          env.KeepCluster,
-		Mask:          env.Secrets.Mask,
+		Secrets:       env.Secrets,
 		Report:        r.writeReports,
 		Planned:       log.captureRunDir(r.saveTestOnPlanned),
 		Progress:      env.Progress,
@@ -262,7 +262,7 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 	if r.Env.WriteExtraFiles != nil {
 		err = r.Env.WriteExtraFiles(dir, res)
 	}
-	return errors.Join(err, maskSecretsInLogs(dir, r.Env.Secrets), WriteReport(dir, res, h))
+	return errors.Join(err, WriteReport(dir, res, h))
 }
 
 // WriteReport writes a run's page, and the list of all runs beside its folder.

@@ -94,7 +94,7 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 		}
 	}
 
-	secrets := secret.Set{}
+	secrets := secret.FromEnvironment()
 	if err := secrets.Load(os.LookupEnv, command); err != nil {
 		return w, engine.Invalidf("%w", err)
 	}

@@ -16,9 +16,10 @@ import (
 	"cartwheel/internal/secret"
 )
 
-// secrets returns the secrets to which the settings and commands refer, from the environment.
+// secrets returns the secrets to which the settings and commands refer, and the others of the
+// environment.
 func (j Job) secrets() (secret.Set, error) {
-	set := secret.Set{}
+	set := secret.FromEnvironment()
 	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent,
 		j.ReplicaRepair, j.Workload)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/replay"
 	"cartwheel/harness/suite"
@@ -50,23 +51,11 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	if err != nil || strings.Contains(fmt.Sprint(res), "s3cret") {
 		t.Fatalf("%v: %+v, want a result without the secret", err, res)
 	}
-	var all strings.Builder
-	if err := fs.WalkDir(os.DirFS(res.Dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		text, err := os.ReadFile(filepath.Join(res.Dir, name))
-		if all.Write(text); strings.Contains(string(text), "s3cret") {
-			t.Errorf("%s has a secret", name)
-		}
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
+	all := expectNoSecretIn(t, res.Dir)
 	for _, want := range []string{
 		"db://me:***@host --token ***", "--set auth=digest --set 'password=${CARTWHEEL_SECRET_PASSWORD}'",
 	} {
-		if !strings.Contains(all.String(), want) {
+		if !strings.Contains(all, want) {
 			t.Errorf("no file has %q", want)
 		}
 	}
@@ -94,4 +83,55 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 			t.Errorf("got %v, want an error without the secret", err)
 		}
 	}
+}
+
+// The run is not told about these secrets. One is in its environment, and the others are in files.
+func TestSecretsThatScriptsPrintAreMasked(t *testing.T) {
+	t.Setenv("ADMIN_TOKEN", "s3cret-env")
+	const leak = "#!/bin/sh -x\n: $ADMIN_TOKEN\n: curl -H \"Authorization: Bearer $(cat token)\" db\nexit 3\n"
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"client": "#!/bin/sh\nread -r hello\necho \"login with password=$(cat token)\" >&2\n" +
+			`echo '{"protocol":1,"can":["get","put"]}'` + "\n" + `while read -r line; do echo '{"kind":"ok"}'; done`,
+		"repair.sh": leak, "fault.sh": leak, "token": "s3cret-" + strings.Repeat("x", 2000) + "-s3cret",
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	res, _ := run(t.Context(), suite.Config{
+		Dir: dir, NodesAt: "n1=127.0.0.1:1", Client: "./client", Nemesis: "./fault.sh", Workload: "unique",
+		Time: time.Second, Rate: 50, Results: filepath.Join(dir, "results"),
+		Flags: "replica-repair=./repair.sh&fault-time=100ms&gap-time=100ms",
+		Pace:  harness.TimeLimits{Settle: time.Second},
+	}, launch.Hooks{})
+
+	all := expectNoSecretIn(t, res.Dir)
+	for _, want := range []string{
+		"the repair command failed", "fault.sh verify: exit status 3", "Bearer *** db", "login with password=***",
+	} {
+		if !strings.Contains(all, want) {
+			t.Errorf("no file has %q: %v", want, res.Reasons)
+		}
+	}
+}
+
+// expectNoSecretIn returns the contents of all files in a folder.
+func expectNoSecretIn(t *testing.T, dir string) string {
+	t.Helper()
+	var all strings.Builder
+	if err := fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if all.Write(text); strings.Contains(string(text), "s3cret") {
+			t.Errorf("%s has a secret", name)
+		}
+		return err
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return all.String()
 }

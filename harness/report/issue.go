@@ -33,8 +33,8 @@ type Issue struct {
 	RequiredFiles []string // the user's files and programs in Command
 	Schedule      string   // the contents of schedule.json, if Command reads it
 	Program       string   // name and version of this program
-	// Mask removes secrets from a text. Errors also go through MaskError.
-	Mask, MaskError func(string) string
+	// Mask removes secrets from a text.
+	Mask func(string) string
 }
 
 // Write writes the issue in GitHub Flavored Markdown.
@@ -122,11 +122,7 @@ func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
 	an := g.examples[0]
 	fmt.Fprintf(b, "\n## %s\n\n", i.escapeInline(g.title()))
 	if len(an.Story) > 0 {
-		story := strings.Join(an.Story, "\n")
-		if an.Site != "" { // it quotes the store's log
-			story = i.MaskError(story)
-		}
-		i.writeCodeBlock(b, "text", story)
+		i.writeCodeBlock(b, "text", strings.Join(an.Story, "\n"))
 		b.WriteString("\n")
 	}
 
@@ -205,7 +201,7 @@ func (i Issue) formatOpRow(inv, done harness.Op) string {
 	cells := []string{
 		index, fmt.Sprintf("%.3f", inv.Time.Seconds()), end, client, string(inv.Node),
 		words(f, keysLabel(inv), inv.Element, inv.Value, string(inv.Args)),
-		words(string(done.Kind), answer, i.MaskError(done.Error)),
+		words(string(done.Kind), answer, done.Error),
 	}
 	for n, cell := range cells {
 		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCellLenMax))

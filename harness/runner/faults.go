@@ -327,8 +327,8 @@ func (r *loadPhase) runAndRecordFaultAction(
 		evidence.Problems = append(evidence.Problems, fmt.Sprintf("%s: %v", action, err))
 	}
 
-	for i := problems; i < len(evidence.Problems) && r.opts.Mask != nil; i++ {
-		evidence.Problems[i] = r.opts.Mask(evidence.Problems[i])
+	for i := problems; i < len(evidence.Problems); i++ {
+		evidence.Problems[i] = r.opts.Secrets.Mask(evidence.Problems[i])
 	}
 
 	r.opts.Series.trackMemberChangeDurations(evidence.Changes)

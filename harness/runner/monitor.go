@@ -28,17 +28,12 @@ func (r startPhase) startMonitor(ctx context.Context) error {
 		return nil
 	}
 
-	mask := r.opts.Mask
-	if mask == nil {
-		mask = func(text string) string { return text }
-	}
-
 	since := monitor.StartPoint{Time: *r.epoch.Load()}
 	if s := r.opts.Series; s != nil && !s.observedUntil.IsZero() { // a crash between two runs counts, too
 		since = monitor.StartPoint{Time: s.observedUntil, Continued: true}
 	}
 
-	m, err := monitor.Start(ctx, r.opts.Cluster, r.opts.Monitor.Rules, since, mask)
+	m, err := monitor.Start(ctx, r.opts.Cluster, r.opts.Monitor.Rules, since, r.opts.Secrets)
 	r.monitor.Store(m)
 	r.unrecordedMonitor.Store(m)
 	return err

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner/monitor"
+	"cartwheel/internal/secret"
 	"cartwheel/nemesis/episode"
 )
 
@@ -120,9 +121,9 @@ type Options struct {
 	Report func(dir string, res harness.Result, h *batch.History) error
 	// Batches says how a history that does not fit into memory is kept; optional.
 	Batches batch.Options
-	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
-	Mask   func(text string) string
-	Logger *slog.Logger // default: no log
+	// Secrets are masked in the nodes' logs and in the errors of the cluster; optional.
+	Secrets secret.Set
+	Logger  *slog.Logger // default: no log
 }
 
 // A Recovery is how a run learns that a store has recovered from faults.

@@ -113,7 +113,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	}
 
 	r.progress.start(o.Progress)
-	r.recording.Err = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Mask)
+	r.recording.Err = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Secrets.Mask)
 	r.recording.Epoch = *r.epoch.Load()
 	r.progress.stop()
 
@@ -348,7 +348,7 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 
 	r.recording.saveDataAndStop = func(ctx context.Context, res harness.Result) error {
 		r.saveDataDirsIfFailed(ctx, res)
-		return secret.Error(r.stopCluster(ctx, running), r.opts.Mask)
+		return secret.Error(r.stopCluster(ctx, running), r.opts.Secrets.Mask)
 	}
 	return nil
 }

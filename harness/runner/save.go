@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/renameio/v2"
@@ -138,9 +139,18 @@ func (r *runState) saveLogs(ctx context.Context) {
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
-		err := saveNodeOutput(ctx, fetcher.Logs, n, path)
-		if err == nil && harness.Simulated(r.recording.Plan.Backend) {
-			err = monitor.WriteLineTimesForSimLog(path, *r.epoch.Load())
+		var err error
+		if harness.Simulated(r.recording.Plan.Backend) {
+			if err = saveNodeOutput(ctx, fetcher.Logs, n, path); err == nil {
+				err = monitor.WriteLineTimesForSimLog(path, *r.epoch.Load())
+			}
+		} else {
+			err = saveNodeOutput(ctx, func(ctx context.Context, n harness.NodeID, to io.Writer) error {
+				var log strings.Builder
+				fetchErr := fetcher.Logs(ctx, n, &log)
+				_, err := io.WriteString(to, r.opts.Secrets.Mask(log.String()))
+				return errors.Join(fetchErr, err)
+			}, n, path)
 		}
 		if err != nil {
 			r.opts.Logger.Warn("log was not kept", "node", n, "err", err)

@@ -9,11 +9,14 @@ import (
 
 // This file finds secrets in the arguments of commands, and in shell scripts.
 
-// A passwordFlagProgram is a family of programs whose short flag for a password is known.
+// A passwordFlagProgram is a family of programs whose way to take a password is known.
 type passwordFlagProgram struct {
 	names        *regexp.Regexp
 	passwordFlag string // empty: it has none
 	attached     bool   // the flag alone prompts, so the next word is no password
+
+	// beforePassword matches the arguments that a password follows, each with a space before it.
+	beforePassword *regexp.Regexp
 }
 
 func programNamePattern(names string) *regexp.Regexp {
@@ -21,7 +24,10 @@ func programNamePattern(names string) *regexp.Regexp {
 }
 
 var (
-	redis = &passwordFlagProgram{names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a"}
+	redis = &passwordFlagProgram{
+		names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a",
+		beforePassword: regexp.MustCompile(`(?i) (auth|auth-pass \S+|requirepass|masterauth)$`),
+	}
 	// For these programs, what follows -u is not USER:PASSWORD.
 	nonLoginUFlagPrograms = &passwordFlagProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
 	knownPrograms         = []*passwordFlagProgram{
@@ -31,16 +37,28 @@ var (
 			attached: true,
 		},
 		{names: programNamePattern(`y?cqlsh(\.py)?|mongo(sh|dump|restore|stat|top|export|import)?|` +
-			`cypher-shell|couchbase-cli|cbq|rabbitmqadmin|sshpass`), passwordFlag: "-p"},
+			`cypher-shell|couchbase-cli|cbq|rabbitmqadmin|sshpass|tt`), passwordFlag: "-p"},
 		{names: programNamePattern(`sqlcmd|bcp|tsql|mosquitto_[ps]ub|aql|asadm|asinfo`), passwordFlag: "-P"},
 		{names: programNamePattern(`ldap[a-z]+`), passwordFlag: "-w"},
+		{names: programNamePattern(`swift`), passwordFlag: "-K"},
+		{
+			names: programNamePattern(`garage`), passwordFlag: "-s",
+			beforePassword: regexp.MustCompile(` key import .*\bGK\w+$`),
+		},
+		{
+			names:          programNamePattern(`mc|mcli`),
+			beforePassword: regexp.MustCompile(` ((alias set|config host add) \S+|admin user add) \S+ \S+$`),
+		},
+		{
+			names:          programNamePattern(`aws`),
+			beforePassword: regexp.MustCompile(` configure set \S*(secret_access_key|session_token)$`),
+		},
 		// These end the scope of an earlier word that looks like a tool, such as a host "mongo".
 		{names: programNamePattern(`curl|mkdir|cp|ps|ssh|nc|psql|pg_\w+|nodetool`)},
 	}
 
 	shellNames          = programNamePattern(`(ba|da|a|z|k)?sh|su|runuser`)
 	scriptFlag          = regexp.MustCompile(`^-[a-z]*c$`)
-	redisLogin          = regexp.MustCompile(`(?i)^(auth|requirepass|masterauth)$`)
 	bundledPasswordFlag = regexp.MustCompile(`^-[ABNfqstv]+p.`) // as in mysql -BNpSECRET
 	anotherFlag         = regexp.MustCompile(`^(--|-\w$)`)
 	portMapping         = regexp.MustCompile(`^[\d.:]+:\d+$`)
@@ -56,6 +74,7 @@ const scriptNestingMax = 4
 func findInCommand(words []string, depth int) [][]secretSpan {
 	all := make([][]secretSpan, len(words))
 	current, hasShell, remote := &passwordFlagProgram{}, false, false
+	arguments := 0 // the index of the current program's first one
 	for i, word := range words {
 		previous := ""
 		if i > 0 && len(all[i-1]) == 0 { // -pmysecret is no flag that takes the next word
@@ -65,8 +84,9 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 			all[i] = []secretSpan{{from, len(word), name}}
 			continue
 		}
-		if current == redis && i+1 == len(words) && i >= 2 && strings.EqualFold(words[i-2], "auth") {
-			all[i] = []secretSpan{{to: len(word)}} // AUTH USER PASSWORD
+		followsAuthAndUser := current == redis && i+1 == len(words) && i >= 2 && strings.EqualFold(words[i-2], "auth")
+		if followsAuthAndUser || current.takesPasswordAfter(words[arguments:i]) && !anotherFlag.MatchString(word) {
+			all[i] = []secretSpan{{to: len(word)}}
 			continue
 		}
 
@@ -84,12 +104,16 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 		program := path.Base(word)
 		hasShell, remote = hasShell || shellNames.MatchString(program), remote || program == "ssh"
 		for _, p := range knownPrograms {
-			if p.names.MatchString(program) {
-				current = p
+			if p != current && p.names.MatchString(program) {
+				current, arguments = p, i+1
 			}
 		}
 	}
 	return all
+}
+
+func (p *passwordFlagProgram) takesPasswordAfter(arguments []string) bool {
+	return p.beforePassword != nil && p.beforePassword.MatchString(" "+strings.Join(arguments, " "))
 }
 
 // findInFlagValue returns where a secret begins that is the value of a flag and fills the rest of a
@@ -105,8 +129,7 @@ func findInFlagValue(p *passwordFlagProgram, previous, word string) (from int, n
 	case p.passwordFlag != "" && previous == p.passwordFlag && !p.attached && !portMapping.MatchString(word):
 		return 0, ""
 	case anotherFlag.MatchString(word) && flag == "":
-	case isSecretName(name) && !anotherFlag.MatchString(word) &&
-		(name != previous || p == redis && redisLogin.MatchString(name)):
+	case isSecretName(name) && !anotherFlag.MatchString(word) && name != previous:
 		return 0, name
 	case p == nonLoginUFlagPrograms:
 	case flag != "" || previous != "" && userFlag.FindString(previous) == previous:

@@ -6,8 +6,9 @@
 // the reference restores the text either way.
 //
 // In free text, such as errors and logs, it replaces known secrets by "***", also where a program
-// has escaped, unquoted or encoded them. Mask a text before shortening it, because a secret that
-// was cut in two is not recognized.
+// has escaped, unquoted or encoded them. It also replaces unknown ones that have the syntax of a
+// secret. Mask a text where it enters the run, before shortening it or joining its lines: a secret
+// that was cut in two is not recognized.
 //
 // A [Set] is filled before a run. After that it is safe for concurrent use.
 package secret

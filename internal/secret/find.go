@@ -18,7 +18,7 @@ func (s secretSpan) overlaps(o secretSpan) bool { return s.from < o.to && o.from
 
 // Patterns for the names of secrets. The weak ones also have harmless uses, as in "auth=digest".
 const (
-	certainSecretName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|jwt|` +
+	certainSecretName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|bearer|jwt|` +
 		`credentials?|authorization|cookie|(?:api|access|private|account|master)[_-]?key|` +
 		`(?:require|ssh|store|key)pass|masterauth))`
 	ambiguousSecretName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z](?:Pass|Pw)`
@@ -58,8 +58,11 @@ func blankPlaceholders(text string) string {
 
 // replaceSecrets replaces the secrets at the spans of a text. A secret ends before a placeholder.
 func replaceSecrets(text string, spans []secretSpan, replacement func(name, value string) string) string {
-	literal := blankPlaceholders(text)
-	var secrets []secretSpan
+	return replaceSpans(text, withoutHarmless(blankPlaceholders(text), spans), replacement)
+}
+
+// withoutHarmless ends each span before a placeholder, and drops those that hold no secret.
+func withoutHarmless(literal string, spans []secretSpan) (secrets []secretSpan) {
 	for _, s := range spans {
 		value, _, _ := strings.Cut(literal[s.from:s.to], placeholderFiller)
 		isHarmlessValue := keywordPattern.MatchString(value) || keyFilePattern.MatchString(value)
@@ -67,7 +70,7 @@ func replaceSecrets(text string, spans []secretSpan, replacement func(name, valu
 			secrets = append(secrets, secretSpan{s.from, s.from + len(value), s.name})
 		}
 	}
-	return replaceSpans(text, secrets, replacement)
+	return secrets
 }
 
 // replaceSpans replaces the spans of a text. Spans that overlap are replaced together.

@@ -26,17 +26,25 @@ const (
 // formCache caches the result of [encodedForms] for each secret: every line of a log is masked.
 var formCache sync.Map
 
-// Mask replaces the secrets in a text by "***", in every form that [encodedForms] lists.
+// Mask replaces secrets by "***": those of the set, in every form that [encodedForms] lists, and
+// any others that the syntax around them gives away. The set may be nil.
 func (s Set) Mask(text string) string {
-	var all []encodedForm
+	spans := append(s.findIn(text), findInOutput(text)...)
+	return replaceSpans(text, spans, func(string, string) string { return stars })
+}
+
+// OccursIn reports whether a text, which may be binary, has one of the set's secrets.
+func (s Set) OccursIn(text string) bool { return len(s.findIn(text)) > 0 }
+
+func (s Set) findIn(text string) (spans []secretSpan) {
 	for _, value := range s {
 		forms, ok := formCache.Load(value)
 		if !ok {
 			forms, _ = formCache.LoadOrStore(value, encodedForms(value))
 		}
-		all = append(all, forms.([]encodedForm)...)
+		spans = append(spans, findForms(text, forms.([]encodedForm))...)
 	}
-	return maskForms(text, all)
+	return spans
 }
 
 // An encodedForm is a way in which a secret may appear in a text.
@@ -48,8 +56,7 @@ type encodedForm struct {
 
 const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
-func maskForms(text string, forms []encodedForm) string {
-	var spans []secretSpan
+func findForms(text string, forms []encodedForm) (spans []secretSpan) {
 	for _, f := range forms {
 		if !strings.Contains(text, f.literal) {
 			continue
@@ -62,7 +69,7 @@ func maskForms(text string, forms []encodedForm) string {
 			spans = append(spans, secretSpan{from: m[0], to: m[1]})
 		}
 	}
-	return replaceSpans(text, spans, func(string, string) string { return stars })
+	return spans
 }
 
 // encodedForms returns the forms of a secret: as it was given, as a driver decodes it, in base64,

@@ -51,7 +51,8 @@ func FuzzMask(f *testing.F) {
 		if len(value) < secretLengthMin || strings.Contains(value, "*") {
 			t.Skip()
 		}
-		got := maskForms(around+" "+value+" "+around, encodedForms(value))
+		text := around + " " + value + " " + around
+		got := replaceSpans(text, findForms(text, encodedForms(value)), func(string, string) string { return stars })
 		if strings.Contains(got, value) {
 			t.Errorf("%q is still in %q", value, got)
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -20,6 +21,31 @@ var (
 
 // A Set holds the secrets of one run, by the names of their variables.
 type Set map[string]string
+
+// FromEnvironment returns a set that masks the secrets in the environment of this process. Scripts
+// and clients inherit them, and may print them in any form. A value that is an ordinary word, such
+// as "postgres", is left out, because it would be masked in every message.
+func FromEnvironment() Set {
+	s := Set{}
+	for _, variable := range os.Environ() {
+		name, value, _ := strings.Cut(variable, "=")
+		spans := findInURLs(value)
+		if isSecretName(name) && name != "PWD" && name != "OLDPWD" && !isExistingPath(value) {
+			spans = []secretSpan{{to: len(value)}}
+		}
+		for _, span := range withoutHarmless(value, spans) {
+			if secret := value[span.from:span.to]; !plainWord.MatchString(secret) {
+				s.AddForMasking(secret)
+			}
+		}
+	}
+	return s
+}
+
+func isExistingPath(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
 
 // Load adds the variables to which texts refer. The error names those that are not set.
 func (s Set) Load(lookup func(name string) (string, bool), texts ...string) error {

@@ -111,7 +111,7 @@ the address of the store.`,
 				return err
 			}
 
-			secrets := secret.Set{}
+			secrets := secret.FromEnvironment()
 			o, err := a.clientOptions(args[0], set, secrets)
 			if err != nil {
 				err = fmt.Errorf("%w: %w", errUsage, err)

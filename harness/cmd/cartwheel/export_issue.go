@@ -37,7 +37,6 @@ func writeIssue(w io.Writer, dir, program string) error {
 	secrets := launch.StoredSecrets(p)
 	issue := report.Issue{
 		Result: res, History: h.Excerpt(res.Findings...), Program: program, Mask: secrets.Mask,
-		MaskError: func(text string) string { return secret.RedactSetting("", text) },
 	}
 	for name, value := range p.Terms.Settings {
 		p.Terms.Settings[name] = secret.RedactSetting(name, value)

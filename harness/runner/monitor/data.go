@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/secret"
 )
 
 // omittedListFile is the last file of an archive that lacks others. It lists them.
@@ -40,7 +41,7 @@ func (m *Monitor) ArchiveDataDir(ctx context.Context, n harness.NodeID, dir stri
 	from, to := io.Pipe()
 	var fetching sync.WaitGroup
 	fetching.Go(func() { _ = to.CloseWithError(m.Data(ctx, n, to)) }) // the reader gets the error
-	a := &dataDirArchiveWriter{file: f, limit: limit, mask: m.mask}
+	a := &dataDirArchiveWriter{file: f, limit: limit, secrets: m.secrets}
 	err = errors.Join(a.copySecretFreeEntries(tar.NewReader(from)), f.Close(), from.Close())
 	fetching.Wait()
 	if err != nil {
@@ -54,7 +55,7 @@ func (m *Monitor) ArchiveDataDir(ctx context.Context, n harness.NodeID, dir stri
 type dataDirArchiveWriter struct {
 	file        *os.File
 	size, limit int64
-	mask        func(string) string
+	secrets     secret.Set
 	zip         *gzip.Writer
 }
 
@@ -66,17 +67,17 @@ func (a *dataDirArchiveWriter) copySecretFreeEntries(from *tar.Reader) error {
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		if err == nil && a.mask(h.Name+" "+h.Linkname) != h.Name+" "+h.Linkname {
+		if err == nil && a.secrets.OccursIn(h.Name+" "+h.Linkname) {
 			err = errSecret
 		} else if err == nil {
-			err = a.addEntry(h, &secretDetectingReader{from: from, mask: a.mask})
+			err = a.addEntry(h, &secretDetectingReader{from: from, secrets: a.secrets})
 		}
 		if !errors.Is(err, errTooBig) && !errors.Is(err, errSecret) {
 			if err != nil {
 				return err
 			}
 		} else if leftOut.Len() < maskBlockBytesMax {
-			fmt.Fprintf(&leftOut, "%s (%d bytes): %v\n", a.mask(h.Name), h.Size, err)
+			fmt.Fprintf(&leftOut, "%s (%d bytes): %v\n", a.secrets.Mask(h.Name), h.Size, err)
 		}
 	}
 
@@ -126,15 +127,15 @@ func (a *dataDirArchiveWriter) Write(p []byte) (int, error) {
 
 // A secretDetectingReader fails when it has read a secret.
 type secretDetectingReader struct {
-	from io.Reader
-	mask func(string) string
-	tail string // of the last read, in which a secret may have begun
+	from    io.Reader
+	secrets secret.Set
+	tail    string // of the last read, in which a secret may have begun
 }
 
 func (g *secretDetectingReader) Read(p []byte) (int, error) {
 	n, err := g.from.Read(p)
 	text := g.tail + string(p[:n])
-	if g.mask(text) != text {
+	if g.secrets.OccursIn(text) {
 		return 0, errSecret
 	}
 	g.tail = text[max(0, len(text)-4<<10):]

@@ -107,7 +107,7 @@ func (m *Monitor) scanAndSaveLog(
 		}
 
 		raw := string(block) // a secret may be any word of a crash report
-		rest := m.mask(raw)
+		rest := m.secrets.Mask(raw)
 		for _, st := range stampsOfBlock {
 			var text string
 			text, rest, _ = strings.Cut(rest, "\n")

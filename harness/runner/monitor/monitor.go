@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/secret"
 )
 
 // Options say what a run observes and keeps.
@@ -35,7 +36,7 @@ const (
 type Monitor struct {
 	Sources
 	rules       crash.Rules
-	mask        func(string) string
+	secrets     secret.Set
 	began       time.Time
 	continued   bool // see [StartPoint]
 	clockOffset time.Duration
@@ -61,14 +62,15 @@ type StartPoint struct {
 }
 
 // Start begins to observe a cluster that has been started. Only what is logged since then counts.
-// mask removes secrets from a text. It returns nil if the cluster has nothing to observe.
+// The secrets are masked in all that it saves or quotes. It returns nil if the cluster has
+// nothing to observe.
 func Start(
-	ctx context.Context, c harness.Cluster, rules crash.Rules, since StartPoint, mask func(string) string,
+	ctx context.Context, c harness.Cluster, rules crash.Rules, since StartPoint, secrets secret.Set,
 ) (*Monitor, error) {
 	m := &Monitor{
 		Sources:    SourcesOf(c),
 		rules:      rules,
-		mask:       mask,
+		secrets:    secrets,
 		began:      since.Time,
 		nodes:      c.Nodes(),
 		continued:  since.Continued,
@@ -225,7 +227,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 	w := crash.NodeObservation{Processes: m.Events != nil || m.Process != nil}
 	addProblem := func(what string, err error) {
 		if err != nil {
-			w.Problems = append(w.Problems, m.mask(fmt.Sprintf("%s: %v", what, err)))
+			w.Problems = append(w.Problems, m.secrets.Mask(fmt.Sprintf("%s: %v", what, err)))
 		}
 	}
 
@@ -240,7 +242,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 
 	read := func(name string, stamps timestampParser, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
-		s.Mask = m.mask
+		s.Mask = m.secrets.Mask
 		saved := &savedLog{dir: dir, name: name, limit: headAndTailBytesMax}
 		lines, err := m.scanAndSaveLog(ctx, saved, stamps, epoch, s, fetch)
 		if err != nil && ctx.Err() != nil {
@@ -292,7 +294,7 @@ func (m *Monitor) exitsAndOtherIncidents(n harness.NodeID, epoch time.Time) (exi
 			if m.rules.Ignores(message) {
 				continue
 			}
-			in.Message = m.mask(message)
+			in.Message = m.secrets.Mask(message)
 		}
 		all = append(all, in)
 	}

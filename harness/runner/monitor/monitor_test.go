@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/internal/secret"
 )
 
 type fakeCluster struct {
@@ -27,13 +28,13 @@ type fakeCluster struct {
 
 func (c fakeCluster) Monitor() Sources { return c.sources }
 
-var mask = strings.NewReplacer("hunter2", "***").Replace
+var secrets = secret.Set{"A": "hunter2"}
 
 // observe watches a node for ten seconds. It returns the run's folder for logs, and the incidents.
 func observe(t *testing.T, s Sources) (dir, incidents string) {
 	dir, began := t.TempDir(), time.Now()
 	c := fakeCluster{fixed.New(map[harness.NodeID]string{"n1": ""}), s}
-	m, err := Start(t.Context(), c, crash.Rules{}, StartPoint{Time: began}, mask)
+	m, err := Start(t.Context(), c, crash.Rules{}, StartPoint{Time: began}, secrets)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +128,7 @@ func TestArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 	noise := make([]byte, 200_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	zeros := strings.Repeat("\x00", 1<<20)
-	m := &Monitor{mask: mask}
+	m := &Monitor{secrets: secrets}
 	m.Data = func(_ context.Context, _ harness.NodeID, to io.Writer) error {
 		w := tar.NewWriter(to)
 		for _, f := range [][2]string{
@@ -185,7 +186,7 @@ func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
 	}}
 
 	rules := crash.Rules{Patterns: []string{"^hunter2"}, Ignore: []string{"^probe ended"}}
-	m, err := Start(t.Context(), c, rules, StartPoint{Time: began}, mask)
+	m, err := Start(t.Context(), c, rules, StartPoint{Time: began}, secrets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,7 @@ func TestFloodIsNamedAndCappedButSearchedInFull(t *testing.T) {
 		},
 	}}
 
-	m, err := Start(t.Context(), c, crash.Rules{}, StartPoint{Time: began}, mask)
+	m, err := Start(t.Context(), c, crash.Rules{}, StartPoint{Time: began}, secrets)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -36,7 +36,7 @@ func (m *Monitor) Snapshot(epoch time.Time) (Snapshot, bool) {
 		monitor: &Monitor{
 			Sources:     m.Sources,
 			rules:       m.rules,
-			mask:        m.mask,
+			secrets:     m.secrets,
 			began:       m.began,
 			clockOffset: m.clockOffset,
 			nodes:       m.nodes,

@@ -76,7 +76,7 @@ type SourceProvider interface {
 func (m *Monitor) DumpThreads(ctx context.Context, n harness.NodeID) (string, error) {
 	var dump bytes.Buffer
 	err := m.Threads(ctx, n, &dump)
-	return m.mask(dump.String()), err
+	return m.secrets.Mask(dump.String()), err
 }
 
 // SourcesOf returns the sources of any cluster.

@@ -46,7 +46,7 @@ func buildStore(ctx context.Context, t engine.Test, note func(string)) (s builtS
 	}
 
 	secrets, _ := store.SecretValues() // BuildStore has checked them
-	s.secrets = secret.Set{}
+	s.secrets = secret.FromEnvironment()
 	s.secrets.AddForMasking(secrets...)
 	if project := s.fingerprintConfig(t, store).Project; project != nil {
 		err = s.fingerprintCompose(ctx, project)
