@@ -181,14 +181,6 @@ func RedactScript(script string) string {
 	return replaceSecrets(script, spans, func(string, string) string { return stars })
 }
 
-var secretFieldPattern = regexp.MustCompile(`("` + certainSecretName + `"\s*:\s*")(?:\\.|[^"\\])+`)
-
-// RedactFields returns JSON, or its beginning, with "***" in place of the strings that are named like
-// secrets. It is for secrets that a store has issued, which no setting has.
-func RedactFields(text string) string {
-	return secretFieldPattern.ReplaceAllString(text, "${1}"+stars)
-}
-
 // IsEnumSetting reports whether a setting with these values chooses among options, such as
 // auth: [plain, digest], and so has no secret. A value "..." allows any other.
 func IsEnumSetting(name string, values []string) bool {

@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
-
-	"cartwheel/internal/secret"
 )
 
 const (
@@ -58,7 +56,7 @@ func (a *answer) quote(bytesMax int) string {
 	for _, name := range a.outcomeHeaders() {
 		text += " (" + name + ": " + a.header.Get(name) + ")"
 	}
-	return secret.RedactFields(shorten(text+" "+a.body, bytesMax))
+	return shorten(text+" "+a.body, bytesMax)
 }
 
 var outcomeHeaderPattern = regexp.MustCompile(`(?i)error|warning|fail|retry-after|(status|result)$`)
