@@ -84,6 +84,31 @@ func (s *Session) Refusef(format string, args ...any) {
 	s.stop(strings.TrimSpace(s.driver.Abortf("%s", line).Error()+"\n"+details), FramesToScript())
 }
 
+func (s *Session) frameworkFailure() *FrameworkFailure {
+	if s.framework.Failure == nil {
+		return nil
+	}
+	return s.framework.Failure()
+}
+
+// adoptFrameworkFailure makes a failure of the test one of the script, unless the session has
+// reported it.
+func (s *Session) adoptFrameworkFailure() {
+	f := s.frameworkFailure()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	switch {
+	case f == nil, s.hasReported:
+	case f.IsMistake:
+		_ = s.driver.Abortf("%s", summarize(f.Message))
+	case f.File == "":
+		s.failure = &script.Failure{Text: summarize(f.Message), LastOp: s.last.Index}
+	default:
+		s.failure = &script.Failure{Text: summarize(f.Message), Line: formatLine(f.File, f.Line), LastOp: s.last.Index}
+	}
+}
+
 // stopIfDue ends the calling goroutine if the script must stop, or has ended.
 func (s *Session) stopIfDue() {
 	if s.hasEnded() {
@@ -116,12 +141,14 @@ func (s *Session) stopLateCall() {
 	state, isClosed := s.state, s.isClosed
 	s.mu.Unlock()
 
-	message := script.ErrMistake.Error() + ": the script has ended, and with it its cluster and clients: " +
+	const mistake = "the script has ended, and with it its cluster and clients: " +
 		"make this call within the script, and wait for all goroutines there"
+	message := script.ErrMistake.Error() + ": " + mistake
 	switch {
 	case isClosed && s.framework.FailNow != nil && (state == returned || currentGoroutine().isOfFramework()):
 		s.framework.FailNow(message, FramesToScript())
 	case state == returned:
+		_ = s.driver.Abortf(mistake)
 		s.stop(message, FramesToScript())
 	}
 	runtime.Goexit()

@@ -9,9 +9,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-
-	"cartwheel/harness"
-	"cartwheel/harness/checker/script"
+	"time"
 )
 
 // A scriptID names one run of a script. Its goroutines carry it as a profiler label, because that
@@ -33,6 +31,9 @@ func (id scriptID) labelCurrentGoroutine() {
 var (
 	scriptLabel   = regexp.MustCompile(`(?m)^# labels: .*"scenario":"(\d+)"`)
 	testFileFrame = regexp.MustCompile(`(?m)\t(.*_test\.go):(\d+)$`)
+	// startingStack matches a goroutine that has not reached its function yet.
+	startingStack = regexp.MustCompile(
+		`# labels: .*\n(?:#.*\t(?:sync\.\(\*WaitGroup\)\.Go\.|runtime\.goexit|.*gowrap).*\n)*\n`)
 )
 
 const profileWriterFrame = "\truntime/pprof.writeGoroutine+"
@@ -49,7 +50,7 @@ func stacksByScript() map[scriptID]string {
 	stacks := make(map[scriptID]string)
 	for stack := range strings.SplitSeq(profile.String(), "\n\n") {
 		if label := scriptLabel.FindStringSubmatch(stack); label != nil {
-			stacks[scriptID(label[1])] += stack + "\n"
+			stacks[scriptID(label[1])] += strings.TrimSpace(stack) + "\n\n"
 		}
 	}
 	return stacks
@@ -63,28 +64,31 @@ func (s *Session) stopIfOfEarlierScript() {
 			continue
 		}
 
-		if _, hasFailed := failedScripts.LoadOrStore(id, true); !hasFailed && s.framework.Report != nil {
-			s.framework.Report("a goroutine of an earlier scenario has failed after its script had ended",
-				FramesToScript())
+		if _, hasFailed := failedScripts.LoadOrStore(id, true); !hasFailed {
+			s.stop("a goroutine of an earlier scenario has failed after its script had ended", FramesToScript())
 		}
 		runtime.Goexit()
 	}
 }
 
-// reportForgottenGoroutine fails the test if a goroutine of the script is still in a test file
-// after the run. A simulation notices that by itself.
-func (s *Session) reportForgottenGoroutine() (hasReported bool) {
-	if harness.Simulated(s.driver.Plan().Backend) || s.framework.Report == nil {
-		return false
-	}
+// goroutineGracePeriod is how long the goroutines of a script get to return after it has.
+const goroutineGracePeriod = 5 * time.Second
 
-	frame := testFileFrame.FindStringSubmatch(stacksByScript()[s.id])
-	if frame != nil {
-		s.framework.Report(forgottenGoroutineError(formatLine(frame[1], frame[2])).Error(), FramesToScript())
-	}
-	return frame != nil
-}
+// awaitGoroutines waits until no goroutine of the script is in a test file. If one remains, which
+// could still fail the test, it returns that line.
+func (s *Session) awaitGoroutines() (line string) {
+	deadline := time.Now().Add(goroutineGracePeriod)
 
-func forgottenGoroutineError(line string) error {
-	return fmt.Errorf("%w: it has returned without waiting for its goroutine at %s", script.ErrMistake, line)
+	// In a simulation, the first pause ends when all other goroutines have ended or blocked. So every
+	// run sees the same.
+	for pause := time.Nanosecond; ; pause = PollInterval {
+		time.Sleep(pause)
+		stacks, isLate := stacksByScript()[s.id], time.Now().After(deadline)
+		switch frame := testFileFrame.FindStringSubmatch(stacks); {
+		case frame != nil && isLate:
+			return formatLine(frame[1], frame[2])
+		case frame == nil && (isLate || !startingStack.MatchString(stacks)):
+			return ""
+		}
+	}
 }

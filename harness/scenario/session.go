@@ -36,6 +36,17 @@ type Framework struct {
 	// OnPanic may end the script because of the framework's own panic. Any other panic is a
 	// mistake.
 	OnPanic func(p any, stack string)
+	// Failure returns the failure that the framework has recorded for the test, or nil. A script can
+	// cause one without the session, as by calling Fail in a goroutine.
+	Failure func() *FrameworkFailure
+}
+
+// A FrameworkFailure is a failure of a test that only its framework was told.
+type FrameworkFailure struct {
+	Message   string
+	File      string // empty if it is not known
+	Line      int
+	IsMistake bool // a panic, for example, and no expectation about the store
 }
 
 // A Session is one run of a script.
@@ -88,6 +99,7 @@ func NewSession(ctx context.Context, length time.Duration, f Framework) *Session
 // goroutine that blocks, so Run leaves the script behind if the script must stop and does not.
 func (s *Session) Run(d *runner.Driver, steps func(*Cluster)) error {
 	s.driver = d
+	hadFailed := s.frameworkFailure() != nil
 	started, exited := make(chan goroutineID), make(chan bool, 1)
 	var scriptGoroutine sync.WaitGroup
 	scriptGoroutine.Go(func() {
@@ -104,7 +116,7 @@ func (s *Session) Run(d *runner.Driver, steps func(*Cluster)) error {
 	if blockedAt == "" {
 		scriptGoroutine.Wait()
 	}
-	s.end()
+	s.end(hadFailed)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -171,7 +183,8 @@ func (s *Session) runPart(part func()) {
 }
 
 // end waits for the calls that are under way, and looks for what the script has left undone.
-func (s *Session) end() {
+// hadFailed says whether the test had failed before the script began.
+func (s *Session) end(hadFailed bool) {
 	hasStopped := s.mustStop()
 	s.mu.Lock()
 	if s.state = returned; hasStopped {
@@ -180,16 +193,27 @@ func (s *Session) end() {
 	underway := s.underway
 	s.mu.Unlock()
 	s.calls.Wait()
-
-	switch {
-	case hasStopped:
+	if hasStopped {
 		return
-	case underway > 0:
-		_ = s.driver.Abortf("it has returned without waiting for its goroutines")
-	case s.last.F == "":
-		_ = s.driver.Abortf("it has sent no request, so nothing was tested")
 	}
 
+	if underway > 0 {
+		_ = s.driver.Abortf("it has returned without waiting for its goroutines")
+	} else if line := s.awaitGoroutines(); line != "" {
+		_ = s.driver.Abortf("it has returned without waiting for its goroutine at %s", line)
+	} else if !hadFailed {
+		s.adoptFrameworkFailure()
+	}
+	if s.mustStop() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.state = abandoned
+		return
+	}
+
+	if s.last.F == "" {
+		_ = s.driver.Abortf("it has sent no request, so nothing was tested")
+	}
 	for kind := range engine.ParseNemesisList(s.driver.Plan().Nemesis) {
 		if kind != engine.NoNemesis && !s.usedKinds[filepath.Clean(kind)] {
 			_ = s.driver.Abortf("Nemesis names %s, but a scenario has only the faults that it injects: "+
@@ -201,13 +225,8 @@ func (s *Session) end() {
 // Close says that the run is over, even if its simulation is stuck.
 func (s *Session) Close() {
 	s.mu.Lock()
-	hasFailed := s.state != returned
-	s.mu.Unlock()
-	hasFailed = hasFailed || s.reportForgottenGoroutine()
-
-	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.isClosed = true; hasFailed {
+	if s.isClosed = true; s.state != returned {
 		s.state = abandoned
 		failedScripts.Store(s.id, true)
 	}

@@ -124,7 +124,7 @@ func (c *virtualClock) explainLeak(res harness.Result, err error) error {
 	case line == "":
 		return err
 	case res.Verdict == harness.Valid:
-		return forgottenGoroutineError(line)
+		return fmt.Errorf("%w: it has returned without waiting for its goroutine at %s", script.ErrMistake, line)
 	}
 	return nil // the verdict says why the script was left behind
 }

@@ -180,7 +180,16 @@ func expectResults(t *testing.T, c *exec.Cmd, want ...string) {
 func testGoroutinesLeftBehind(t *testing.T, m userModule) {
 	c := m.specs(t, "-ginkgo.focus=left behind")
 	expectTexts(t, outputOf(t, c, 1), "without waiting for its goroutine at "+lineOf(t, "forgotten"))
-	expectResults(t, c, "timedout unknown", "failed valid", "passed valid")
+	expectResults(t, c, "timedout unknown", "failed unknown", "passed valid")
+}
+
+func testFailuresOfGoroutines(t *testing.T, m userModule) {
+	c := m.specs(t, "-ginkgo.focus=own goroutine")
+	expectTexts(t, outputOf(t, c, 1), "the expectation at "+lineOf(t, "goroutine fails"))
+	expectResults(t, c, "failed invalid", "failed invalid", "panicked unknown", "failed invalid", "failed unknown",
+		"passed valid")
+
+	expectTexts(t, outputOf(t, m.tests(t, "ErrorInScript"), 1), "invalid: an expectation of the scenario was not met")
 }
 
 func testStoppedClock(t *testing.T, m userModule) {

@@ -125,6 +125,7 @@ func TestInAUsersModule(t *testing.T) {
 		"the timeout of go test heals the faults":  testTimeoutOfGoTest,
 		"the next spec runs after a timeout":       testTimeoutsOfSpecs,
 		"no goroutine fails a later scenario":      testGoroutinesLeftBehind,
+		"a failed script is never valid":           testFailuresOfGoroutines,
 		"a script that stops virtual time is left": testStoppedClock,
 	} {
 		t.Run(name, func(t *testing.T) {

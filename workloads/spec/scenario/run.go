@@ -50,6 +50,7 @@ func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Con
 		},
 		FailNow: func(message string, skip int) { ginkgo.Fail(message, skip+1) },
 		OnPanic: func(p any, stack string) { endIfGinkgoPanicked(s, p, stack) },
+		Failure: func() *scenario.FrameworkFailure { return pendingFailure(ctx) },
 	})
 	defer s.Close()
 
@@ -76,6 +77,8 @@ func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Con
 const anotherScenarioRuns = "another scenario is running in this process: " +
 	"remove t.Parallel, and do not start a scenario within a script"
 
+const skipInScript = "it has called Skip, which belongs before Run"
+
 // A specContext is a child of a spec's context.
 type specContext struct {
 	context.Context
@@ -100,7 +103,7 @@ func endIfGinkgoPanicked(s *scenario.Session, p any, stack string) {
 	switch {
 	case !byGinkgo:
 	case strings.Contains(stack, "ginkgo/v2.Skip("):
-		s.Refusef("it has called Skip, which belongs before Run")
+		s.Refusef(skipInScript)
 	default:
 		s.FailAt(ended.CodeLocation.FileName, ended.CodeLocation.LineNumber, "the script has called Fail", 0)
 	}
@@ -131,6 +134,12 @@ func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	s := scenario.NewSession(running, k.Time, scenario.Framework{
 		Report:  report,
 		FailNow: func(message string, skip int) { report(message, skip+1); t.FailNow() },
+		Failure: func() *scenario.FrameworkFailure {
+			if !t.Failed() {
+				return nil
+			}
+			return &scenario.FrameworkFailure{Message: "the script has failed its test"}
+		},
 	})
 	defer s.Close()
 

@@ -153,3 +153,27 @@ var _ = Describe("left behind", Ordered, ContinueOnFailure, func() {
 	spec("by its script", onMock, func(_ SpecContext, c *cluster) { put(c); failing.Add(1); go failLater(BeTrue()) })
 	spec("is followed", onMock, func(_ SpecContext, c *cluster) { put(c); close(resume); failing.Wait() })
 })
+
+func TestErrorInScript(t *testing.T) {
+	scenario.Test(t, simulated, func(c *cluster) { put(c); t.Error("want eggs") })
+}
+
+// Only Ginkgo is told about these failures.
+var _ = Describe("own goroutine", Ordered, ContinueOnFailure, func() {
+	start := func(body func()) *sync.WaitGroup {
+		var running sync.WaitGroup
+		running.Go(func() { defer GinkgoRecover(); body() })
+		return &running
+	}
+	fail := func() {
+		Fail("want eggs") // goroutine fails
+	}
+	after := func(wait time.Duration) func() { return func() { time.Sleep(wait); fail() } }
+
+	spec("fails", onMock, func(_ SpecContext, c *cluster) { put(c); start(fail).Wait() })
+	spec("fails in simulation", simulated, func(_ SpecContext, c *cluster) { put(c); start(fail).Wait() })
+	spec("panics", simulated, func(_ SpecContext, c *cluster) { put(c); start(func() { panic("mine") }).Wait() })
+	spec("fails after the script", simulated, func(_ SpecContext, c *cluster) { put(c); start(after(time.Second)) })
+	spec("fails much later", simulated, func(_ SpecContext, c *cluster) { put(c); start(after(time.Minute)) })
+	spec("passes", simulated, func(_ SpecContext, c *cluster) { start(func() { put(c) }).Wait() })
+})

@@ -67,7 +67,7 @@ var _ = DescribeTable("blocked", Label("mistakes"),
 	},
 	Entry("unknown: not ended within 1m1s", func(*cluster) { <-make(chan bool) }),
 	Entry("unknown: raise Time", func(*cluster) { time.Sleep(time.Hour) }),
-	Entry("valid: without waiting for its goroutine", func(*cluster) { go func() { select {} }() }),
+	Entry("unknown: without waiting for its goroutine", func(*cluster) { go func() { select {} }() }),
 )
 
 // These specs fail at the call of Run.
