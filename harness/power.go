@@ -1,6 +1,10 @@
 package harness
 
-import "context"
+import (
+	"context"
+	"strconv"
+	"time"
+)
 
 // A PowerCutter is a [Killer] that can also cut a node's power: the process ends, and the node's
 // disk loses what was written to it but not synced. Restart brings the node back.
@@ -31,12 +35,22 @@ type PowerCut struct {
 	UnsyncedBytes, TornBytes int64
 	// ManualRepair is set if no write was torn because the store documents that it needs one then.
 	ManualRepair bool
-	// Unwritten is set if no file on the disk has changed since the node was last found ready.
+	// Unwritten is set if no file on the disk has changed since the node was last found ready, or if
+	// files outside the disk look more like the store's records than those that have.
 	Unwritten bool
+	// RecordsOutside is set if a file outside the disk has keys of the load, and is no log.
+	RecordsOutside bool
 	// Writes that a power loss cannot drop, as lists of directories for users: those outside the
 	// disk, and those that bypass the page cache without being synchronous.
 	Outside, Direct string
 }
+
+// NewKeyPrefix returns the prefix of the keys of a run on a third-party store that begins now.
+func NewKeyPrefix(now time.Time) string { return "cw" + strconv.FormatInt(now.UnixMilli(), 36) + "-" }
+
+// KeyPrefixPattern matches any result of [NewKeyPrefix], also in hexadecimal. It shows in which files
+// a store keeps its records. It has the syntax of both Go and grep -E.
+const KeyPrefixPattern = `cw[0-9a-z]{8}-|6377(3[0-9]|[67][0-9a-fA-F]){8}2[dD]`
 
 // EndsProcesses reports whether the fault ends the processes of its nodes, and is healed by
 // starting them again: it is a kill, a crash or a power loss.

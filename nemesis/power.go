@@ -96,7 +96,7 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 
 // Inject cuts the power of the fault's nodes at the same time. It verifies that they are dead, as
 // a kill does, and checks the canary files on each disk. Losing no data is fine, since the store
-// may have synced everything, but it must have written to its data directory.
+// may have synced everything, but it must have written its records to its data directory.
 func (p *Power) Inject(
 	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
@@ -145,10 +145,13 @@ func (reg *faultRegistry) cutPower(ctx context.Context, e evidenceRecorder, c ha
 func (e evidenceRecorder) recordWritesAtRisk(cuts []harness.PowerCut) {
 	const remedy = `name the directory of the store's data with --data, or "data" in a target file`
 	var files, written bool
-	var outside, direct string
+	var outside, direct, records string
 	for _, cut := range cuts {
 		files, written = files || cut.FilesBefore > 0, written || !cut.Unwritten
 		outside, direct = cmp.Or(outside, cut.Outside), cmp.Or(direct, cut.Direct)
+		if cut.RecordsOutside {
+			records = cut.Outside
+		}
 	}
 
 	advice := ", so the disk had nothing to lose: " + remedy
@@ -161,10 +164,14 @@ func (e evidenceRecorder) recordWritesAtRisk(cuts []harness.PowerCut) {
 		e.Untested = append(e.Untested, "power loss did not test the direct writes in "+direct+
 			": they survive it even without a sync, which a real disk does not guarantee")
 	}
-	if !files {
+
+	switch {
+	case !files:
 		e.markNothingAffected("the data directory has no files" + advice)
-	} else if !written {
-		e.Idle = "the store wrote nothing in the data directory under load" + advice
+	case records != "":
+		e.markNothingAffected("the store keeps records in " + records + ", which no power loss reaches: " + remedy)
+	case !written:
+		e.Idle = "the store wrote no records in the data directory under load" + advice
 	}
 }
 

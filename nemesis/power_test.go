@@ -36,11 +36,13 @@ func (c powerCutCluster) CutPower(ctx context.Context, n harness.NodeID) (harnes
 func TestPowerLossFailuresAreDetected(t *testing.T) {
 	good := harness.PowerCut{FilesBefore: 2, SyncedKept: true}
 	both := harness.PowerCut{FilesBefore: 2, SyncedKept: true, UnsyncedKept: true}
+	elsewhere := harness.PowerCut{FilesBefore: 2, SyncedKept: true, RecordsOutside: true, Outside: `"/kv"`}
 	for want, cluster := range map[string]powerCutCluster{
 		"":                                {cut: good},
 		"kept a file that was not synced": {cut: both},
 		"lost data that was synced":       {cut: harness.PowerCut{FilesBefore: 2}},
 		"the data directory has no files": {cut: harness.PowerCut{SyncedKept: true}},
+		`keeps records in "/kv"`:          {cut: elsewhere},
 		"during: n1 is alive":             {cut: good, survives: true},
 		"did not lose power: refused":     {cut: good, failure: errors.New("refused")},
 	} {

@@ -9,12 +9,14 @@ import (
 	"strconv"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/nemesis/inject/powerloss"
 )
 
 // A LoopDisk is a node's disk that can lose power, see package powerloss.
 type LoopDisk struct {
 	Device string // the path of its loop device
+	Number uint64 // of that device
 	agent  *agentProcess
 }
 
@@ -27,7 +29,7 @@ func AttachLoopDisk(ctx context.Context, conn io.ReadWriteCloser) (*LoopDisk, er
 	d.agent.use(conn)
 
 	reply, err := d.SendRequest(ctx, powerloss.Request{Op: powerloss.Attach})
-	if d.Device = reply.Device; err != nil {
+	if d.Device, d.Number = reply.Device, reply.DeviceNumber; err != nil {
 		d.Close()
 		return nil, err
 	}
@@ -51,5 +53,5 @@ var writesScript string
 // drop. device is the number of the disk.
 func UndroppableWritesCommand(since time.Time, device uint64) []string {
 	seconds := fmt.Sprintf("%d.%09d", max(0, since.Unix()), since.Nanosecond())
-	return bashCommand(writesScript, "writes.sh", seconds, strconv.FormatUint(device, 10))
+	return bashCommand(writesScript, "writes.sh", seconds, strconv.FormatUint(device, 10), harness.KeyPrefixPattern)
 }

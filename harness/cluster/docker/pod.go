@@ -57,9 +57,9 @@ type pod struct {
 	servedAt atomic.Value
 
 	// For power loss: when the store was last found ready, a time.Time on the engine's clock, and
-	// what it writes beyond its disk's reach. That is nil until it is known, and guarded by busy.
+	// what it writes beyond its disk's reach. That is guarded by busy.
 	readyAt     atomic.Value
-	undroppable *undroppableWrites
+	undroppable undroppableWrites
 }
 
 func (p *pod) storeContainer() string { return p.storeID.Load().(string) }

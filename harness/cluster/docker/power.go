@@ -334,24 +334,24 @@ func (p *podFactory) powerOff(
 	}
 
 	since, _ := pod.readyAt.Load().(time.Time)
-	before, err := p.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Cut, Since: since, Tear: tear})
-	if err == nil && pod.undroppable == nil && !since.IsZero() {
-		if w, err := p.findUndroppableWrites(ctx, n, pod, since, before.DeviceNumber); err != nil { // it may be dead
+	if !pod.undroppable.isFinal && !since.IsZero() { // after the cut, the disk cannot be read
+		if w, err := p.findUndroppableWrites(ctx, n, pod, since); err != nil { // it may be dead
 			p.opts.Logger.Warn("writes beyond the disk were not inspected", "node", n, "err", err)
-		} else if !before.Cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
-			pod.undroppable = &w
+		} else {
+			pod.undroppable = w
 		}
 	}
 
+	before, err := p.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Cut, Since: since, Tear: tear})
 	_, killErr := pod.kill(ctx, p.cli)
 	if err := errors.Join(err, killErr); err != nil {
 		return cut, err
 	}
 
 	after, err := p.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Recover})
-	if cut = after.Cut; pod.undroppable != nil {
-		cut.Outside, cut.Direct = pod.undroppable.outside, pod.undroppable.direct
-	}
+	cut, w := after.Cut, pod.undroppable
+	cut.Outside, cut.Direct, cut.RecordsOutside = w.outside, w.direct, w.recordsOutside
+	cut.Unwritten = cut.Unwritten || w.mayBeOutside
 	if before.Unflushed && cut.Direct == "" { // by sync_file_range, or to files that it has closed
 		cut.Direct = strconv.Quote(p.opts.forNode(n).Data)
 	}

@@ -2,10 +2,10 @@ package docker
 
 import (
 	"context"
-	"fmt"
 	"path"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,12 +15,17 @@ import (
 
 // undroppableWrites are the writes of a store that a power loss cannot drop, see
 // [harness.PowerCut].
-type undroppableWrites struct{ outside, direct string }
+type undroppableWrites struct {
+	outside, direct string
+	recordsOutside  bool
+	mayBeOutside    bool // the records may be outside the disk, judging by what the files look like
+	isFinal         bool // the records have been found, so that no later power loss needs to look
+}
 
-// findUndroppableWrites inspects a frozen store. device is the number of its disk. The sidecar may
-// read the store's files and descriptors, and sees no other container.
+// findUndroppableWrites inspects a frozen store. The sidecar may read the store's files and
+// descriptors, and sees no other container.
 func (p *podFactory) findUndroppableWrites(
-	ctx context.Context, n harness.NodeID, pod *pod, since time.Time, device uint64,
+	ctx context.Context, n harness.NodeID, pod *pod, since time.Time,
 ) (undroppableWrites, error) {
 	id, err := p.startSidecar(ctx, n,
 		"writes", processSidecarSpec(p.hostImage, pidNamespaceOf(pod.storeContainer()), []string{"sleep", "infinity"}))
@@ -28,25 +33,88 @@ func (p *podFactory) findUndroppableWrites(
 		return undroppableWrites{}, err
 	}
 	defer removeContainer(ctx, p.cli, id)
-	out, err := execInContainer(ctx, p.cli, id, "", inject.UndroppableWritesCommand(since, device)...)
+	out, err := execInContainer(ctx, p.cli, id, "", inject.UndroppableWritesCommand(since, p.disks.of(n).Number)...)
 	return summarizeUndroppableWrites(out), err
 }
 
-// nonDataFilePattern matches files that programs write besides their data.
-var nonDataFilePattern = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(pid|pyc)$`)
+// A fileRank says how much the path of a file looks like that of a store's records.
+type fileRank int
 
-// summarizeUndroppableWrites names the first few directories of each kind in the output of
-// [inject.UndroppableWritesCommand].
-func summarizeUndroppableWrites(out string) undroppableWrites {
-	dirs := map[string][]string{}
-	for entry := range strings.SplitSeq(out, "\x00") {
-		if kind, file, _ := strings.Cut(entry, " "); kind == "direct" || !nonDataFilePattern.MatchString(file) {
-			dirs[kind] = append(dirs[kind], fmt.Sprintf("%q", path.Dir(file)))
+const (
+	noRecords       fileRank = iota // a log in a directory for logs, or a file of the language's runtime
+	unlikelyRecords                 // only its name or its directory is that of a log or a copy
+	likelyRecords
+)
+
+var (
+	runtimeFilePattern  = regexp.MustCompile(`/hsperfdata_[^/]*/|\.(pid|pyc)$`)
+	logDirectoryPattern = regexp.MustCompile(`^/run/|/logs?/`)
+	logOrCopyPattern    = regexp.MustCompile(`(?i)\b(log|out|err|requests|access|audit|trace|snapshot|backup)\b`)
+	// recordLogPattern matches the names of write-ahead logs, which often end with ".log", too.
+	recordLogPattern = regexp.MustCompile(`(?i)wal|journal|commit|record|data|^\d+\.`)
+	keyPrefixPattern = regexp.MustCompile(harness.KeyPrefixPattern)
+)
+
+func rankFile(file string) fileRank {
+	name, rank := path.Base(file), likelyRecords
+	if logDirectoryPattern.MatchString(file) {
+		rank--
+	}
+	if logOrCopyPattern.MatchString(name) && (rank < likelyRecords || !recordLogPattern.MatchString(name)) {
+		rank--
+	}
+	if runtimeFilePattern.MatchString(file) {
+		return noRecords
+	}
+	return rank
+}
+
+// recordEvidence says how much the files on one side of the disk look like records.
+type recordEvidence struct {
+	best, bestWithKeys fileRank
+}
+
+func weighFiles(files, withKeys []string) (e recordEvidence) {
+	for _, file := range files {
+		rank := rankFile(file)
+		if e.best = max(e.best, rank); keyPrefixPattern.MatchString(file) || slices.Contains(withKeys, file) {
+			e.bestWithKeys = max(e.bestWithKeys, rank)
 		}
 	}
-	list := func(kind string) string {
-		all := slices.Compact(slices.Sorted(slices.Values(dirs[kind])))
-		return strings.Join(all[:min(len(all), 3)], ", ")
+	return e
+}
+
+// summarizeUndroppableWrites interprets the output of [inject.UndroppableWritesCommand]. Stores also
+// write logs and state outside their data directory. Such files are taken for harmless only if a
+// file on the disk looks more like records, by its name or by the keys in it.
+func summarizeUndroppableWrites(out string) (w undroppableWrites) {
+	files := map[string][]string{}
+	for entry := range strings.SplitSeq(out, "\x00") {
+		kind, file, _ := strings.Cut(entry, " ")
+		files[kind] = append(files[kind], file)
 	}
-	return undroppableWrites{list("outside"), list("direct")}
+
+	inside, outside := weighFiles(files["inside"], files["keys"]), weighFiles(files["outside"], files["keys"])
+	w.recordsOutside = outside.bestWithKeys == likelyRecords
+	w.mayBeOutside = outside.bestWithKeys > inside.bestWithKeys ||
+		outside.best > noRecords && outside.best >= inside.best && inside.bestWithKeys < likelyRecords
+	w.isFinal = w.recordsOutside || !w.mayBeOutside && (inside.best == likelyRecords || inside.bestWithKeys > noRecords)
+
+	w.direct = listDirectories(files["direct"])
+	w.outside = listDirectories(slices.DeleteFunc(files["outside"], func(file string) bool {
+		rank := rankFile(file)
+		return rank == noRecords || rank == unlikelyRecords && !w.mayBeOutside
+	}))
+	return w
+}
+
+// listDirectories names the first few directories of files.
+func listDirectories(files []string) string {
+	var dirs []string
+	for _, file := range files {
+		dirs = append(dirs, strconv.Quote(path.Dir(file)))
+	}
+	slices.Sort(dirs)
+	dirs = slices.Compact(dirs)
+	return strings.Join(dirs[:min(len(dirs), 3)], ", ")
 }

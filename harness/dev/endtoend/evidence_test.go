@@ -38,15 +38,22 @@ func TestPowerLossNeedsWritesUnderLoad(t *testing.T) {
     environment: {ENGINE: lazy, DIR: /kv}
     command: [sh, -c, "echo 1 >/data/version; exec store"]
 `})
-	p.expect(unknown, testPowerData, "wrote nothing in the data directory", "--data", `in "/kv"`)
+	p.expect(unknown, testPowerData, "keeps records", "--data", `in "/kv"`)
+}
+
+func TestPowerLossThatReachesOnlyALogIsNotVerified(t *testing.T) {
+	p := patchedProject(t, "ENGINE: lazy, DIR: /kv", `
+log, save = open("/data/requests.log", "a", 1), store["save"]
+store["save"] = lambda k, v: (save(k, v), print("put", k, file=log))`)
+	p.expect(unknown, testPowerData, `was not verified: the store keeps records in "/kv"`)
 }
 
 func TestPowerLossNamesTheWritesThatItCannotDrop(t *testing.T) {
-	p := patchedProject(t, "ENGINE: lazy, DIR: /kv", `
+	p := patchedProject(t, "DIR: /data", `
 fd, save = os.open("/data/page", os.O_CREAT | os.O_RDWR | os.O_DIRECT), store["save"]
-store["save"] = lambda k, v: (save(k, v), os.pwrite(fd, mmap.mmap(-1, 4096), 0))`)
-	p.expect(valid, testPowerData, `not test the direct writes in "/data"`,
-		`not test the writes in "/kv"`)
+status = os.open("/tmp/status", os.O_CREAT | os.O_RDWR)
+store["save"] = lambda k, v: (save(k, v), os.pwrite(fd, mmap.mmap(-1, 4096), 0), os.pwrite(status, b"up", 0))`)
+	p.expect(valid, testPowerData, `not test the direct writes in "/data"`, `not test the writes in "/tmp"`)
 }
 
 func TestSilentDeathOfAWorkerIsACrash(t *testing.T) {

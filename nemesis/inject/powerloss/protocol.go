@@ -32,10 +32,11 @@ type Request struct {
 
 // A Reply answers a [Request].
 type Reply struct {
-	Device string `json:"device,omitempty"` // of Attach: its path
+	// Of Attach: the path of the device, and its number as stat(2) reports it for the files.
+	Device       string `json:"device,omitempty"`
+	DeviceNumber uint64 `json:"device_number,omitempty"`
 
 	// Cut says what the disk held before. Recover adds to that what it holds afterwards.
-	Cut          harness.PowerCut `json:"cut,omitzero"`
-	DeviceNumber uint64           `json:"device_number,omitempty"` // as stat(2) reports it for the files
-	Unflushed    bool             `json:"unflushed,omitempty"`     // it got writes since Flush, but no flush
+	Cut       harness.PowerCut `json:"cut,omitzero"`
+	Unflushed bool             `json:"unflushed,omitempty"` // it got writes since Flush, but no flush
 }

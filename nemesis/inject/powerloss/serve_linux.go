@@ -50,7 +50,7 @@ func (d *disk) handleRequest(q Request) (r Reply, err error) {
 	device := loopDevice(q.Device)
 	switch q.Op {
 	case Attach:
-		r.Device, err = d.attach()
+		r, err = d.attach()
 	case Clear:
 		err = device.whileMounted(removeAllFiles)
 	case Flush:
@@ -73,13 +73,17 @@ func (d *disk) handleRequest(q Request) (r Reply, err error) {
 	return r, err
 }
 
-func (d *disk) attach() (device string, err error) {
+func (d *disk) attach() (r Reply, err error) {
 	if d.held, err = createAndMountDisk(); err != nil {
-		return "", err
+		return r, err
 	}
 
+	var root unix.Stat_t
+	err = unix.Stat(mountPoint, &root)
+	r.Device, r.DeviceNumber = d.held.Name(), uint64(root.Dev)
+
 	// Docker copies an image's files only into an empty volume.
-	return d.held.Name(), errors.Join(removeAllFiles(), d.writeSyncedCanary(), unix.Unmount(mountPoint, 0))
+	return r, errors.Join(err, removeAllFiles(), d.writeSyncedCanary(), unix.Unmount(mountPoint, 0))
 }
 
 func removeAllFiles() error {
@@ -119,16 +123,15 @@ func (q Request) tears() bool { return q.Tear != 0 }
 func (q Request) commitsJournal() bool { return q.tears() && q.Tear%uncommittedJournalOneIn != 0 }
 
 func (d *disk) cutPower(device loopDevice, q Request) (r Reply, err error) {
-	var root unix.Stat_t
 	files, listErr := listFiles()
 	counts, countErr := device.countRequests()
-	if err := errors.Join(listErr, countErr, unix.Stat(mountPoint, &root)); err != nil {
+	if err := errors.Join(listErr, countErr); err != nil {
 		return r, err
 	}
 
 	// A sync that is under way has also written and not yet flushed, but only a few blocks.
 	r.Unflushed = d.flushed != nil && counts.writes >= d.flushed.writes+5 && counts.flushes == d.flushed.flushes
-	r.DeviceNumber, r.Cut.Unwritten = uint64(root.Dev), true
+	r.Cut.Unwritten = true
 	for _, f := range files {
 		r.Cut.FilesBefore++
 		r.Cut.BytesBefore += f.size
