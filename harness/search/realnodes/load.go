@@ -122,8 +122,10 @@ func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 // drawLoadAndFaultTimes chooses how long the load and its faults last. Unless the pattern says
 // otherwise, faults outlast the store's failure detection.
 func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
-	setDefault(&r.TimeLimits.Notice, pt.notice)
-	length := max(roundTime, cmp.Or(pt.notice, p.offer.Notice)+loadTimeBeyondNotice)
+	if pt.notice > 0 {
+		r.TimeLimits.Notice = max(pt.notice, p.offer.Notice)
+	}
+	length := max(roundTime, max(pt.notice, p.offer.Notice)+loadTimeBeyondNotice)
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
 		setDefault(&r.GapTime, time.Duration(p.drawLogUniform(pt.gapMillis))*time.Millisecond)

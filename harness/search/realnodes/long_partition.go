@@ -10,7 +10,8 @@ import (
 
 // A store that does not say when it notices a fault gets faults of a few seconds. Its failure
 // detector, and all that follows from it, might never run. So each hunt of such a store has two
-// long partitions.
+// long partitions. Any other hunt has the longer one, because a store may give up on a peer long
+// after it has noticed the fault.
 //
 // The longer one outlasts most failure detectors. The built-in target files have their defaults,
 // with sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis
@@ -48,11 +49,14 @@ func (p *planner) nextLongPartition() (round, bool) {
 	return p.drawRound(selection, offered), true
 }
 
-// possibleLongPartitions returns none if somebody has said how long faults must be.
+// possibleLongPartitions returns none if the user has said how long faults must be.
 func (p *planner) possibleLongPartitions(offered []namedFault) []*faultPattern {
-	isNeeded := p.offer.Notice+p.userChoices.FaultTime+p.userChoices.Time == 0 && !p.runsOnlyEpisodes()
+	isNeeded := p.userChoices.FaultTime+p.userChoices.Time == 0 && !p.runsOnlyEpisodes()
 	if !isNeeded || !p.offer.CanAlternateFaults || !slices.Contains(offered, halves) {
 		return nil
+	}
+	if p.offer.Notice > 0 {
+		return []*faultPattern{slowDetection}
 	}
 	return []*faultPattern{quickDetection, slowDetection}
 }
@@ -70,7 +74,7 @@ func (p *planner) selectLongPartition(offered []namedFault, isDue func(*faultPat
 // isLongPartitionDue reports whether the hunt has not had a long partition, and has the time for it.
 // On the extra cluster it must have occurred, because heavy rounds end the load there.
 func (p *planner) isLongPartitionDue(pt *faultPattern) bool {
-	load := pt.notice + loadTimeBeyondNotice
+	load := max(pt.notice, p.offer.Notice) + loadTimeBeyondNotice
 	hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
 
 	hasHad := slices.ContainsFunc(p.finishedEntriesOf(pt), func(e *logEntry) bool {

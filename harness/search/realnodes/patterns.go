@@ -42,7 +42,7 @@ type faultPattern struct {
 
 	faultMillis, gapMillis intRange      // zero: as the store needs
 	load                   time.Duration // zero: long enough for the store to notice a fault
-	notice                 time.Duration // replaces the store's time to notice a fault; zero: it does not
+	notice                 time.Duration // replaces the store's time to notice a fault, if that is shorter
 	budgetNeeded           time.Duration // of the budget; other patterns are cut short instead
 
 	dataForms []string // of its data; nil: all

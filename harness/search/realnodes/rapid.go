@@ -97,8 +97,9 @@ func (p *planner) nextSpareTimeRound() (round, bool) {
 }
 
 // selectSpareTimeFaults returns what the hunt has not tried, and rapid faults only if nothing is left.
+// The only long partition of a store with a notice must not take the time of the crash points.
 func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, bool) {
-	if s, ok := p.selectLongPartition(offered, p.isUntried); ok {
+	if s, ok := p.selectLongPartition(offered, p.isUntried); ok && p.offer.Notice == 0 {
 		return s, true
 	}
 

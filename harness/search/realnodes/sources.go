@@ -25,7 +25,7 @@ func (p *planner) nextSeed() (round, bool) {
 		(*planner).nextEarlyOldFailure, // the smallest runs of earlier hunts' failures
 		(*planner).nextOverdueEpisode,  // unless episodes have a cluster of their own
 		(*planner).nextUntriedKind,     // every kind of fault once, before any depth
-		(*planner).nextLongPartition,   // for a store that does not say when it detects a fault
+		(*planner).nextLongPartition,   // one that outlasts most timers of a store
 		(*planner).nextOldFailure,
 		(*planner).nextFollowUp, // of something that a checker had to allow
 		(*planner).nextDraw,     // the pattern and the faults that were tried least
