@@ -57,6 +57,9 @@ func Run(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) 
 				}
 			}
 		}
+		if o.Script != nil {
+			time.Sleep(scriptTimerHorizon)
+		}
 	})
 
 	if err = errors.Join(err, runErr); err != nil {
@@ -64,6 +67,11 @@ func Run(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) 
 	}
 	return rec, nil
 }
+
+// scriptTimerHorizon is how long virtual time goes on after a scripted run, so that the deadlines of
+// the script's contexts pass. The process would end if a test's cleanup, which runs outside the
+// bubble, canceled such a context while its timer is pending.
+const scriptTimerHorizon = 24 * time.Hour
 
 // newTraceSaver returns a function that saves the trace in a run's folder. It runs after the check,
 // so that the trace can be shortened around the anomaly.

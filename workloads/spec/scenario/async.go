@@ -11,7 +11,6 @@ import (
 	"github.com/onsi/gomega/types"
 
 	"cartwheel/harness/runner/monitor"
-	"cartwheel/harness/scenario"
 	"cartwheel/internal/ctxtime"
 )
 
@@ -49,7 +48,9 @@ func (a *asyncAssertion) observe(f reflect.Value) any {
 
 		if len(args) > 0 && f.Type().In(0) == reflect.TypeFor[gomega.Gomega]() {
 			if g, ok := args[0].Interface().(*gomega.WithT); ok {
-				args[0] = reflect.ValueOf(scriptGomega{WithT: g, session: a.gomega.session, enclosing: a.expectation})
+				inner := a.gomega
+				inner.WithT, inner.enclosing = g, a.expectation
+				args[0] = reflect.ValueOf(inner)
 			}
 		}
 		if f.Type().IsVariadic() {
@@ -68,8 +69,12 @@ func (a *asyncAssertion) applyContext() (release func()) {
 		return func() {}
 	}
 
-	// A deadline replaces the default timeout. One in real time is decades away in a simulation.
-	if deadline, ok := a.ctx.Deadline(); ok && time.Until(deadline) <= scenario.DefaultTimeLimit {
+	// A deadline replaces the default timeout. One from before a simulation is in real time, decades
+	// away, so the time that it had left at the start counts instead.
+	deadline, hasDeadline := a.ctx.Deadline()
+	if began := a.gomega.began; hasDeadline && monitor.IsTimeVirtual() && deadline.After(began) {
+		a.own.SetDefaultEventuallyTimeout(deadline.Sub(began).Round(time.Second))
+	} else if hasDeadline {
 		a.own.DisableDefaultTimeoutsWhenUsingContext()
 	}
 

@@ -51,6 +51,18 @@ func TestEveryFormOfEventuallyPassesInVirtualTime(t *testing.T) {
 	})
 }
 
+func TestContextOfASimulatedScriptCanBeCanceledAfterIt(t *testing.T) {
+	outer := t.Context()
+	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		alice := c.Client("n1", "k")
+		alice.Put("milk")
+
+		ctx, cancel := context.WithTimeout(outer, 30*time.Minute)
+		t.Cleanup(cancel)
+		Eventually(ctx, alice.Get).Should(ConsistOf("milk"))
+	})
+}
+
 func TestEventuallyWaitsAsLongAsItsLimitSays(t *testing.T) {
 	ctx := t.Context()
 	never := func() bool { return false }
@@ -62,6 +74,8 @@ func TestEventuallyWaitsAsLongAsItsLimitSays(t *testing.T) {
 		}
 	}
 	wait := func(ctx context.Context) { Eventually(ctx, never).Should(BeTrue()) }
+	earlier, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
 
 	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
 		c.Client("n1", "k").Put("milk")
@@ -73,6 +87,7 @@ func TestEventuallyWaitsAsLongAsItsLimitSays(t *testing.T) {
 			{time.Minute, "Timed out", func() { wait(ctx) }},
 			{5 * time.Second, "deadline exceeded", within(5*time.Second, wait)},
 			{70 * time.Second, "deadline exceeded", within(70*time.Second, wait)},
+			{5 * time.Minute, "Timed out", func() { wait(earlier) }},
 			{2 * time.Second, "Timed out", func() { Eventually(ctx, never, "2s").Should(BeTrue()) }},
 			{0, "no more", func() { Eventually(ctx, func() error { return StopTrying("no more") }).Should(Succeed()) }},
 			{3 * time.Second, "try again", func() {

@@ -39,7 +39,7 @@ func replaceDefaultGomega(s *scenario.Session) (restore func(), ok bool) {
 	g.EnforceDefaultTimeoutsWhenUsingContexts()
 
 	usual := gomega.Default
-	gomega.Default = scriptGomega{WithT: g, session: s}
+	gomega.Default = scriptGomega{WithT: g, session: s, began: time.Now()}
 	return func() {
 		gomega.Default = usual
 		gomegaInUse.Store(false)
@@ -51,6 +51,7 @@ func replaceDefaultGomega(s *scenario.Session) (restore func(), ok bool) {
 type scriptGomega struct {
 	*gomega.WithT
 	session *scenario.Session
+	began   time.Time // in real time
 	// the Eventually or Consistently that has passed this Gomega to its function, if any
 	enclosing *expectation
 }
