@@ -99,9 +99,8 @@ func writeExampleResults(t *testing.T) string {
 
 func TestPagesInABrowser(t *testing.T) {
 	browser, results := browsertest.Start(t), writeExampleResults(t)
-	open := func(t *testing.T, page string) browsertest.Tab {
-		return browsertest.Open(browser, t, "file://"+results+"/"+page)
-	}
+	files := browsertest.ServeFiles(t, results)
+	open := func(t *testing.T, page string) browsertest.Tab { return browsertest.Open(browser, t, files+"/"+page) }
 
 	t.Run("job", func(t *testing.T) {
 		page := open(t, IndexFile)

@@ -1,8 +1,14 @@
 package browsertest
 
 import (
+	"bytes"
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"os/exec"
+	"path"
+	"path/filepath"
 	"strconv"
 	"testing"
 	"time"
@@ -22,7 +28,7 @@ const (
 // Start starts headless Chromium, or skips the test.
 func Start(t *testing.T) context.Context {
 	t.Helper()
-	path, err := exec.LookPath("chromium")
+	program, err := exec.LookPath("chromium")
 	if err != nil {
 		t.Skip("the test needs the package chromium")
 	}
@@ -30,7 +36,7 @@ func Start(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), browserTestLimit)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewExecAllocator(ctx, append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.DisableGPU,
+		chromedp.ExecPath(program), chromedp.NoSandbox, chromedp.DisableGPU,
 		chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))...)
 	t.Cleanup(cancel)
 	ctx, cancel = chromedp.NewContext(ctx)
@@ -40,6 +46,23 @@ func Start(t *testing.T) context.Context {
 		t.Fatalf("start Chromium: %v", err)
 	}
 	return ctx
+}
+
+// ServeFiles returns the URL of a folder. A file URL would not do: on Ubuntu, Chromium is a snap,
+// which has a /tmp of its own.
+func ServeFiles(t *testing.T, dir string) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		name := path.Clean(r.URL.Path)
+		contents, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil && name != "/favicon.ico" { // a browser asks every server for that
+			http.NotFound(w, r)
+			return
+		}
+		// A FileServer would redirect from index.html to its folder.
+		http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(contents))
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // A Tab shows a page for one test.

@@ -20,5 +20,5 @@ func TestPageInABrowser(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	browsertest.Open(browsertest.Start(t), t, "file://"+dir+"/"+PageFile).ExpectHostileText()
+	browsertest.Open(browsertest.Start(t), t, browsertest.ServeFiles(t, dir)+"/"+PageFile).ExpectHostileText()
 }
