@@ -54,7 +54,7 @@ func builtinStore(t *testing.T, name string) Store {
 	return s
 }
 
-// The messages are from riak_core_console.erl. riak-admin exits with 0 for all of them.
+// The messages are from riak_core_console.erl. "riak admin" exits with 0 for all of them.
 func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 	for text, want := range map[string]bool{
 		"No transfers active":                                      true,
@@ -63,10 +63,34 @@ func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 		"Nodes [riak@a] are currently down.\nNo transfers active":  false,
 		"Transfers failed, see log for details\nActive Transfers:": false,
 	} {
-		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'",
+		out, err := runWithFakeProgram(t, "riak", "echo '"+text+"'",
 			builtinStore(t, "riak").Quiescent("n1", oneNode, nil)...)
 		if (err == nil) != want {
 			t.Errorf("%q: got %q, %v; want success: %t", text, out, err, want)
+		}
+	}
+}
+
+func TestRiakGetsTheAdminCommandOfItsVersion(t *testing.T) {
+	s := builtinStore(t, "riak")
+	bin, program := t.TempDir(), []byte("#!/bin/sh\necho riak-admin $*")
+	if err := os.WriteFile(filepath.Join(bin, "riak-admin"), program, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+
+	for want, riak := range map[string]string{
+		"riak-admin ": "# installed by node_package", "riak admin ": "echo riak $*",
+	} {
+		for _, command := range [][]string{
+			{"sh", "-c", strings.Join(s.Prepare, "\n")},
+			s.Admin.Hooks["no-handoff"].Run("n1", oneNode, nil),
+			s.Admin.Membership.Remove("n1", oneNode, nil),
+		} {
+			out, err := runWithFakeProgram(t, "riak", riak, command...)
+			if err != nil || out == "" || strings.Count(out, want) != strings.Count(out, "\n") {
+				t.Errorf("%q ran %q, %v; want only calls of %q", command, out, err, want)
+			}
 		}
 	}
 }
@@ -96,9 +120,13 @@ func TestScriptsOfOfficialImagesParse(t *testing.T) {
 			if words[1] != "-c" {
 				continue
 			}
-			out, err := exec.CommandContext(t.Context(), words[0], "-n", "-c", words[2]).CombinedOutput()
+			script := words[2]
+			if name == "riak" { // it evaluates its arguments
+				script = strings.Join(words[3:], "\n")
+			}
+			out, err := exec.CommandContext(t.Context(), words[0], "-n", "-c", script).CombinedOutput()
 			if err != nil {
-				t.Errorf("%s: %v: %s\n%s", name, err, out, words[2])
+				t.Errorf("%s: %v: %s\n%s", name, err, out, script)
 			}
 		}
 	}

@@ -14,9 +14,17 @@ image-advice: >-
   There is no official image of Riak 3. Build one with Riak in /usr/lib/riak and its configuration in
   /etc/riak, and pass --image, or give it the tag basho/riak-kv:VERSION.
 nodes: 5
+# Riak 2, whose start script comes from node_package, has "riak-admin". Riak 3 supports only
+# "riak admin" (basho/riak issue 1144). Each script below runs after this definition of "admin".
+x-admin: &admin >-
+  admin() { if grep -qs node_package "$(command -v riak)";
+  then riak-admin "$@"; else riak admin "$@"; fi; }
+x-both: &both eval "$0"; eval "$1"
 command:
   - bash
   - -c
+  - *both
+  - *admin
   - |
     trap 'riak stop; exit' TERM # process 1 ignores signals that it does not handle
     # A lock survives SIGKILL, and looks valid if its process number is in use again
@@ -31,8 +39,8 @@ command:
     [ -e /tmp/replica.beam ] || { echo "Riak 2 needs --set sync=none,local_reads=off"; exit 1; }
     {{- end}}
     {{if and (ne .Number 1) (not .Joining)}}
-    while [ "$(riak-admin member-status | grep -c riak@)" -lt 2 ] && kill -0 $!; do
-      riak-admin cluster join riak@{{.First}}
+    while [ "$(admin member-status | grep -c riak@)" -lt 2 ] && kill -0 $!; do
+      admin cluster join riak@{{.First}}
       sleep 1
     done
     {{end}}
@@ -111,35 +119,40 @@ files:
 
     copy({ok, Object}) -> [Object];
     copy({error, notfound}) -> [].
-once: # riak-admin can fail with exit status 0, so each step is repeated until its effect shows
+once: # "admin" can fail with exit status 0, so each step is repeated until its effect shows
   - - bash
     - -c
+    - *both
+    - *admin
     - |
       exec >/proc/1/fd/1 2>&1 # into the node's log
-      members() { riak-admin member-status | grep -cE "^($1) "; }
+      members() { admin member-status | grep -cE "^($1) "; }
       until [ "$(members 'valid|joining')" = {{.Nodes}} ]; do sleep 1; done
       until [ "$(members valid)" = {{.Nodes}} ]; do
-        riak-admin cluster plan && riak-admin cluster commit
+        admin cluster plan && admin cluster commit
         sleep 1
       done
-      until riak-admin bucket-type status siblings | grep -q 'is active'; do
-        riak-admin bucket-type create siblings '{"props":{"allow_mult":true
+      until admin bucket-type status siblings | grep -q 'is active'; do
+        admin bucket-type create siblings '{"props":{"allow_mult":true
           {{- if eq .Settings.sync "on_write"}},"sync_on_write":"all"{{end}}}}'
-        riak-admin bucket-type activate siblings
+        admin bucket-type activate siblings
         sleep 1
       done
-      until riak-admin ring-status | grep -q 'No pending changes' &&
-        riak-admin transfers | grep -q 'No transfers active'; do sleep 1; done
+      until admin ring-status | grep -q 'No pending changes' &&
+        admin transfers | grep -q 'No transfers active'; do sleep 1; done
 prepare:
-  - riak-admin bucket-type create siblings '{"props":{"allow_mult":true}}'
-  - riak-admin bucket-type activate siblings
+  - *admin
+  - admin bucket-type create siblings '{"props":{"allow_mult":true}}'
+  - admin bucket-type activate siblings
 port: 8098
 data: /var/lib/riak
-quiescent: # packages of Riak 3 spell it "riak admin"
+quiescent:
   - sh
   - -c
+  - *both
+  - *admin
   - |
-    transfers=$(riak-admin transfers 2>/dev/null || riak admin transfers)
+    transfers=$(admin transfers)
     echo "$transfers" | grep -E 'waiting to handoff|does not have|currently down' && exit 1
     echo "$transfers" | grep -q 'No transfers active'
 protocol: riak
@@ -149,35 +162,41 @@ notice: "{{.Settings.notice}}" # up to 1.25 times net_ticktime (Erlang's manual,
 settle: "{{.Settings.settle}}"
 # Hooks and membership follow the pages "Cluster Administration
 # Commands", "Adding / Removing Nodes" and "Enabling and Disabling Handoff" of the manual of 2.2.3
-# (basho/basho_docs). riak-admin can fail with exit status 0, so each change looks for its effect.
+# (basho/basho_docs). "admin" can fail with exit status 0, so each change looks for its effect.
 hooks:
   no-handoff:
-    run: riak-admin handoff disable both --node riak@{{.Address}}
-    changes: riak-admin handoff config
-    undo: riak-admin handoff enable both --node riak@{{.Address}}
+    run: [sh, -c, *both, *admin, "admin handoff disable both --node riak@{{.Address}}"]
+    changes: [sh, -c, *both, *admin, "admin handoff config"]
+    undo: [sh, -c, *both, *admin, "admin handoff enable both --node riak@{{.Address}}"]
 membership:
-  members: [sh, -c, "riak-admin member-status | grep -E '^(valid|leaving|exiting|down) '"]
-  settled: [sh, -c, "riak-admin ring-status | grep -q 'No pending changes'"]
+  members: [sh, -c, *both, *admin, "admin member-status | grep -E '^(valid|leaving|exiting|down) '"]
+  settled: [sh, -c, *both, *admin, "admin ring-status | grep -q 'No pending changes'"]
   join:
     - sh
     - -c
+    - *both
+    - *admin
     - |
-      riak-admin cluster join riak@{{.First}}; riak-admin cluster plan; riak-admin cluster commit
-      [ "$(riak-admin member-status | grep -c '^valid ')" = {{.Nodes}} ]
+      admin cluster join riak@{{.First}}; admin cluster plan; admin cluster commit
+      [ "$(admin member-status | grep -c '^valid ')" = {{.Nodes}} ]
   leave:
     - sh
     - -c
+    - *both
+    - *admin
     - |
-      riak-admin cluster leave; riak-admin cluster plan; riak-admin cluster commit
-      riak-admin member-status | grep -E '^(leaving|exiting) '
+      admin cluster leave; admin cluster plan; admin cluster commit
+      admin member-status | grep -E '^(leaving|exiting) '
   remove: # "down" lets the ring converge without the dead node
     - sh
     - -c
+    - *both
+    - *admin
     - |
-      riak-admin down riak@{{.Address}}; riak-admin cluster force-remove riak@{{.Address}}
-      riak-admin cluster plan; riak-admin cluster commit
+      admin down riak@{{.Address}}; admin cluster force-remove riak@{{.Address}}
+      admin cluster plan; admin cluster commit
 crashes:
-  ignore: ['^(grep|erl_call|riak) ended with status'] # the commands above poll
+  ignore: ['^(grep|erl_call|riak|su|sudo) ended with status'] # the commands above poll
 events:
   peer down: not responding
   hinted handoff: hinted transfer of riak_kv_vnode .* completed
