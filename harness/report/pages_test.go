@@ -67,6 +67,7 @@ func writeExampleResults(t *testing.T) string {
 
 	scenario := exampleResult("scenario", 2, false)
 	scenario.Plan.Nodes, scenario.Plan.Title, scenario.Findings = fixtureNodes, "reads restore a replica", nil
+	scenario.Phases = valid.Phases // or its page would wait for the run to end
 	writeRunWithReport(t, filepath.Join(results, "scenario"), scenario, scenarioHistory())
 
 	failing := f.result()
