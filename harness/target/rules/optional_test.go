@@ -1,10 +1,13 @@
 package rules
 
 import (
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -163,5 +166,37 @@ func TestDecrementsAreTriedIfTheClientOffersThem(t *testing.T) {
 		if r.Rule != decrementRule || r.OK != (says == "") || !strings.Contains(r.Problem, says) {
 			t.Errorf("%s: got %+v, want the rule for decrements with the problem %q", deviation, r, says)
 		}
+	}
+}
+
+// A client that follows the redirect with a get would take its answer for an acknowledgement.
+func TestExampleClientsDoNotAcknowledgeARedirectedWrite(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"client.py", "client.go", "client.sh"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			follower := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if status, err := strconv.Atoi(filepath.Base(r.URL.Path)); err == nil {
+					http.Redirect(w, r, "/leader", status)
+				}
+			}))
+			defer follower.Close()
+
+			client, err := exampleWith(t, name, []string{harness.GetLocal}).Open(t.Context(),
+				bridge.Hello{Node: "n1", Address: follower.Listener.Addr().String()})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = client.Close() }()
+
+			for _, status := range []string{"301", "302", "303", "307", "308"} {
+				for _, f := range []string{harness.Put, harness.Delete} {
+					_, err := client.Do(t.Context(), harness.Op{F: f, Key: status})
+					if err == nil || harness.Definite(err) {
+						t.Errorf("a %s that gets %s: got %v, want an indefinite error", f, status, err)
+					}
+				}
+			}
+		})
 	}
 }

@@ -112,6 +112,8 @@ func main() {
 	}
 	// a transport of its own uses no proxy
 	store := &http.Client{Timeout: 2500 * time.Millisecond, Transport: &http.Transport{}}
+	// Go would repeat a redirected put as a get, whose answer would seem to acknowledge it.
+	store.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	for err == nil { // until the input ends
 		var op operation
 		if err = in.Decode(&op); err == nil {
