@@ -172,7 +172,7 @@ func (c *client) upsertObject(ctx context.Context, key string, p properties) (er
 		Method: http.MethodPost, Path: "/v1/batch/objects" + c.query,
 		Body: map[string][]object{"objects": {o}},
 	}, &answers); err != nil {
-		return markIfDefiniteFailure(err)
+		return err
 	}
 	if len(answers) != 1 {
 		return fmt.Errorf("%d results for a batch of one object", len(answers))
@@ -186,23 +186,13 @@ func (c *client) upsertObject(ctx context.Context, key string, p properties) (er
 	if err == nil && result.Status != "SUCCESS" {
 		err = fmt.Errorf("the object has the status %q", result.Status)
 	}
-	return markIfDefiniteFailure(err)
+	return err
 }
 
 func (c *client) Delete(
 	ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
 ) (r harness.Reading, err error) {
-	err = c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: objectPath(key) + c.query}, nil)
-	return r, markIfDefiniteFailure(err)
+	return r, c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: objectPath(key) + c.query}, nil)
 }
 
 func (c *client) Close() error { return c.node.Close() }
-
-// markIfDefiniteFailure marks an error as definite if the write failed in its first phase. Only the
-// message reveals that.
-func markIfDefiniteFailure(err error) error {
-	if err != nil && strings.Contains(err.Error(), "broadcast: cannot reach enough replicas") {
-		return harness.NotDone(err)
-	}
-	return err
-}

@@ -31,7 +31,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 		{"no class", get, noClass, "", harness.Fail, ""},
 		{"no quorum", get, 500, "", harness.Fail, ""},
 		{"stored", put, 200, `[{"result":{"status":"SUCCESS"}}]`, harness.OK, ""},
-		{"first phase", put, 200, failed("broadcast"), harness.Fail, ""},
+		{"first phase", put, 200, failed("broadcast"), harness.Info, ""},
 		{"second phase", put, 200, failed("commit"), harness.Info, ""},
 		{"no status", put, 200, `[{}]`, harness.Info, ""},
 		{"no result", put, 200, `[]`, harness.Info, ""},
@@ -40,6 +40,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 		{"redirected", put, 307, "", harness.Info, ""},
 		{"no class", put, noClass, "", harness.Fail, ""},
 		{"deleted", del, 204, "", harness.OK, ""},
+		{"first phase", del, 500, failed("broadcast"), harness.Info, ""},
 		{"absent", del, 404, "", harness.Info, ""},
 	} {
 		t.Run(c.f+" "+c.name, func(t *testing.T) {

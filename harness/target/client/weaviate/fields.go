@@ -14,10 +14,10 @@ func (c *client) putFields(ctx context.Context, key string, f harness.Fields) er
 	if f.Create {
 		return c.upsertObject(ctx, key, f.Values)
 	}
-	return markIfDefiniteFailure(c.call(ctx, httpjson.Request{
+	return c.call(ctx, httpjson.Request{
 		Method: http.MethodPatch, Path: objectPath(key) + c.query,
 		Body: object{Class: className, ID: objectID(key), Properties: f.Values},
-	}, nil))
+	}, nil)
 }
 
 // getFields reads the whole object, because only searches can select properties, and they ask one
