@@ -16,10 +16,18 @@ import (
 // Split splits a command line into words like a shell, with quotes and backslashes. It expands
 // nothing, and refuses syntax that needs a shell.
 func Split(command string) ([]string, error) {
+	line, rest := cutCommand(strings.TrimLeft(command, " \t\r\n"))
+	program, _, _ := strings.Cut(strings.TrimSpace(line), " ") // the arguments may have secrets
+
 	var p shellwords.Parser
-	words, err := p.Parse(command)
-	program, _, _ := strings.Cut(strings.TrimSpace(command), " ") // the arguments may have secrets
+	words, err := p.Parse(line)
 	switch {
+	case strings.TrimSpace(rest) != "":
+		return nil, fmt.Errorf(
+			"command %q: it runs without a shell, so it cannot have several lines; "+
+				`to continue a line, end it with \, and to run several commands, write sh -ec '...'`,
+			program,
+		)
 	case err != nil:
 		return nil, fmt.Errorf("command %q: a quote or bracket is not closed, or a bracket needs quotes", program)
 	case p.Position >= 0:
@@ -32,6 +40,31 @@ func Split(command string) ([]string, error) {
 		return nil, errors.New("the command is empty")
 	}
 	return words, nil
+}
+
+// cutCommand cuts a text at the line break at which a shell would end the first command. It joins
+// the lines that a backslash continues. Package shellwords does neither.
+func cutCommand(text string) (command, rest string) {
+	var joined []byte
+	var quote byte
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '\\' && quote != '\'' && i+1 < len(text):
+			if i++; text[i] != '\n' {
+				joined = append(joined, c, text[i])
+			}
+			continue
+		case c == quote:
+			quote = 0
+		case quote != 0:
+		case c == '\'', c == '"':
+			quote = c
+		case c == '\n':
+			return string(joined), text[i+1:]
+		}
+		joined = append(joined, text[i])
+	}
+	return string(joined), ""
 }
 
 // interpreters has the program that runs a script, by the extension of the script.

@@ -40,6 +40,8 @@ func TestRepairField(t *testing.T) {
 		{fields: "repair: false", wantError: `line 6: repair: "false": write automatic, never,`},
 		{fields: "repair: admin {{.Nod}}", wantError: "line 6: repair:"},
 		{fields: "repair: never\nreplication: {converges: true}", wantError: "cannot claim that its copies converge"},
+		{fields: "repair: |\n  admin flush\n  admin repair\n", wantError: "it cannot have several lines"},
+		{flag: "admin flush\nadmin repair", wantError: "it cannot have several lines"},
 		{flag: "manual", wantError: `--replica-repair "manual": write automatic`},
 	} {
 		var claims thirdparty.Claims

@@ -36,6 +36,8 @@ func TestCommandIsNotSplitInsideATemplate(t *testing.T) {
 	for line, want := range map[string]string{
 		`a "{{list \"NODE\"}}"`:            `[a {{list "NODE"}}] <nil>`,
 		`a {{if .Joining}}--join b{{end}}`: "write the command as a list",
+		"a {{list\n\"NODE\"}}\n":           `[a {{list` + "\n" + `"NODE"}}] <nil>`,
+		"a {{ .Node }}\nb {{ .Node }}\n":   "it cannot have several lines",
 		`a {{ .Node }} > log`:              "it runs without a shell",
 	} {
 		var w commandWords
