@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/target/client/nats"
 	"cartwheel/harness/target/client/redis"
 	"cartwheel/harness/target/client/tarantool"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // fixedServer starts a server that sends the same answer to every request, or closes the
@@ -73,7 +74,7 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 	}
 
 	etcdAt := func(address string) harness.Client { return etcd.New(address, "register", false) }
-	redisAt := func(address string) harness.Client { return redis.New(address, "register") }
+	redisAt := func(address string) harness.Client { return redis.Open(address, redis.Options{IsRedis: true}) }
 	natsAt := func(address string) harness.Client { return nats.New(address, false) }
 	tarantoolAt := func(address string) harness.Client { return tarantool.New(address, "register") }
 	alternatorAt := func(address string) harness.Client {
@@ -89,7 +90,8 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 
 	moved := func(owner string) func(string) harness.Client {
 		return func(address string) harness.Client {
-			return redis.NewMember("n1", map[harness.NodeID]string{"n1": address, "n2": owner}, "register")
+			nodes := map[harness.NodeID]string{"n1": address, "n2": owner}
+			return redis.OpenMember("n1", nodes, redis.Options{IsRedis: true})
 		}
 	}
 
@@ -115,7 +117,7 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		{"Redis is a replica", redisAt, redisError("READONLY You can't write against a read only replica."), true, true},
 		{"Redis wants a login", redisAt, redisError("NOAUTH Authentication required."), true, true},
 		{"a store with Redis's protocol misses its quorum", redisAt, redisError("ERR Peer: timed out"), true, false},
-		{"a proxy passes on one replica's state", redisAt, redisError("LOADING Redis is loading"), true, false},
+		{"Redis has an unlisted error", redisAt, redisError("LOADING Redis is loading"), true, false},
 		{"a store has its own text for a refusal's code", redisAt, redisError("NOREPLICAS 1 of 2 acknowledged"), true, false},
 		{"Redis acknowledges", redisAt, fixedServer(t, "v\r\n", "+OK\r\n"), false, false},
 		{"a store answers SET with nil", redisAt, fixedServer(t, "v\r\n", "$-1\r\n"), true, false},
@@ -151,5 +153,44 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 				t.Error(err)
 			}
 		})
+	}
+}
+
+// A replicating proxy passes on the refusal of one server, although the others take the write.
+func TestRefusalIsDefiniteOnlyFromRedisItself(t *testing.T) {
+	for _, protocol := range []string{"redis", "redis-cluster"} {
+		builtin, err := Named(protocol)
+		if err != nil {
+			t.Fatal(err)
+		}
+		proxy, err := parseTargetFile("s.yaml", ".", "", []byte("{name: s, port: 1, protocol: "+protocol+"}"))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, refusal := range []string{
+			"READONLY You can't write against a read only replica.", "MASTERDOWN Link with MASTER is down",
+			"NOREPLICAS Not enough good replicas to write.", "CLUSTERDOWN The cluster is down", "ASK 7 n2:6379",
+			"NOAUTH Authentication required.", "NOPERM this user has no permissions to run the 'set' command",
+		} {
+			address := fixedServer(t, "v\r\n", "-"+refusal+"\r\n")
+			for want, s := range map[bool]Store{true: builtin, false: proxy} {
+				client, err := s.Protocol.Open(t.Context(), thirdparty.Hello{
+					Node: "n1", Address: address, Nodes: map[harness.NodeID]string{"n1": address},
+					Settings: thirdparty.DefaultSettings(s.Settings),
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				_, err = client.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
+				if err == nil || harness.Definite(err) != want {
+					t.Errorf("%s over %s: got %v, want an error, definite: %t", s.Name, protocol, err, want)
+				}
+				if err := client.Close(); err != nil {
+					t.Error(err)
+				}
+			}
+		}
 	}
 }

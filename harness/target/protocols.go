@@ -60,11 +60,15 @@ func openNATS(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 }
 
 func openRedis(h thirdparty.Hello, l login.Login) (harness.Client, error) {
-	return redis.Open(h.Address, h.Workload, l), nil
+	return redis.Open(h.Address, redisOptions(h, l)), nil
 }
 
 func openRedisCluster(h thirdparty.Hello, l login.Login) (harness.Client, error) {
-	return redis.OpenMember(h.Node, h.Nodes, h.Workload, l), nil
+	return redis.OpenMember(h.Node, h.Nodes, redisOptions(h, l)), nil
+}
+
+func redisOptions(h thirdparty.Hello, l login.Login) redis.Options {
+	return redis.Options{Workload: h.Workload, Login: l, IsRedis: h.Settings["server"] == "redis"}
 }
 
 func openRiak(h thirdparty.Hello, l login.Login) (harness.Client, error) {

@@ -31,10 +31,12 @@ events:
   compaction: Background AOF rewrite finished successfully
 settings:
   notice: [3s, ...]
+  server: [redis, other]
 attached:
   notice: 23s
 meanings:
   notice: the failure detection time; it is 1.5 times cluster-node-timeout, which cartwheel lowers from 15 s to 2 s
+  server: what answers clients; a refusal such as READONLY proves that a write has failed only if it comes from Redis itself, and not from a proxy
 published:
   - id: failover
     what: a primary that is cut off by a partition still acknowledges writes, which are lost when its replica takes over

@@ -46,12 +46,14 @@ known:
 settings:
   appendfsync: [always, everysec, "no"]
   notice: [2s, ...]
+  server: [redis, other]
 attached:
   appendfsync: everysec
   notice: 31s
 meanings:
   appendfsync: when the append-only file is synced; only "always" keeps all writes through a power loss
   notice: the failure detection time; it is one ping interval plus down-after-milliseconds, which cartwheel lowers from 30 s to 1 s
+  server: what answers clients; a refusal such as READONLY proves that a write has failed only if it comes from Redis itself, and not from a proxy
 published:
   - id: failover
     what: after a failover, the old primary still acknowledges writes for a while, and those writes are lost

@@ -19,15 +19,21 @@ import (
 
 var _ optional.LeaderAwareClient = (*client)(nil)
 
-// New returns a client of the server at an address. The workload decides the type of all keys:
-// "set", "counter" and "list-append" have their own, all others use strings.
-func New(address, workload string) harness.Client { return Open(address, workload, login.Login{}) }
+// Options configure a client.
+type Options struct {
+	// Workload decides the type of all keys: "set", "counter" and "list-append" have their own, all
+	// others use strings.
+	Workload string
+	Login    login.Login // without a user, the password is that of requirepass
+	// IsRedis says that Redis itself answers, so that a refusal proves that a write has failed.
+	IsRedis bool
+}
 
-// Open is [New] with a login. Without a user, the password is that of requirepass.
-func Open(address, workload string, l login.Login) harness.Client {
-	return &client{workload: workload, pool: &redis.Pool{
+// Open returns a client of the server at an address.
+func Open(address string, o Options) harness.Client {
+	return &client{Options: o, pool: &redis.Pool{
 		MaxIdle:     1,
-		DialContext: func(ctx context.Context) (redis.Conn, error) { return dial(ctx, address, l) },
+		DialContext: func(ctx context.Context) (redis.Conn, error) { return dial(ctx, address, o.Login) },
 	}}
 }
 
@@ -62,16 +68,12 @@ func markAuthError(err error) error {
 }
 
 type client struct {
-	pool     *redis.Pool // replaces a connection that has failed
-	workload string
+	Options
+	pool *redis.Pool // replaces a connection that has failed
 }
 
 // refusalPattern matches the errors with which a server declines to execute a command because of its
 // role: processCommand in src/server.c, and clusterRedirectClient in src/cluster.c of Redis.
-//
-// LOADING, OOM, MISCONF and BUSY are not among them. They tell the state of one server, and a
-// replicating proxy such as Dynomite passes them on although its other servers take the write.
-// Another store may mean something else by the same codes, so the texts must match too.
 var refusalPattern = regexp.MustCompile(`^(READONLY You can't write against|MASTERDOWN Link with MASTER is down|` +
 	`NOREPLICAS Not enough good|(MOVED|ASK) \d+ |CLUSTERDOWN (The cluster is down|Hash slot not served))`)
 
@@ -83,14 +85,14 @@ func (c *client) call(ctx context.Context, command string, args ...any) (any, er
 	}
 	defer func() { _ = conn.Close() }() // it would repeat the command's error
 	reply, err := redis.DoContext(conn, ctx, command, args...)
-	if e, ok := errors.AsType[redis.Error](err); ok &&
+	if e, ok := errors.AsType[redis.Error](err); ok && c.IsRedis &&
 		(refusalPattern.MatchString(string(e)) || authErrorPattern.MatchString(string(e))) {
 		return nil, harness.NotDone(markAuthError(err))
 	}
 	if err != nil && strings.HasPrefix(err.Error(), "redigo: unexpected response line") { // it has no type
 		err = storeerror.MarkMismatch(err)
 	}
-	return reply, err
+	return reply, markAuthError(err)
 }
 
 // write sends a command that changes a key. Redis never answers these commands with nil, and a SET
@@ -111,7 +113,7 @@ func (c *client) write(ctx context.Context, command string, args ...any) error {
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	var value string
 	var err error
-	switch c.workload {
+	switch c.Workload {
 	case "set":
 		value, err = encodeItems(c.call(ctx, "SMEMBERS", key))
 	case "list-append":
@@ -164,7 +166,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		if err == nil && done == 0 {
 			err = harness.ErrOtherValue
 		}
-	case op.F == harness.Add && c.workload == "counter":
+	case op.F == harness.Add && c.Workload == "counter":
 		err = c.write(ctx, "INCRBY", op.Key, op.Element)
 	case op.F == harness.Add:
 		err = c.write(ctx, "SADD", op.Key, op.Element)
@@ -177,13 +179,6 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 }
 
 func (c *client) Close() error { return c.pool.Close() }
-
-// IsLeader reports whether the server at an address considers itself the primary.
-func IsLeader(ctx context.Context, address string) (leads bool, err error) {
-	c := New(address, "").(*client)
-	defer func() { err = errors.Join(err, c.Close()) }()
-	return c.Leads(ctx)
-}
 
 func (c *client) Leads(ctx context.Context) (bool, error) {
 	reply, err := redis.Values(c.call(ctx, "ROLE"))

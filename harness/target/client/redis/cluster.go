@@ -7,38 +7,33 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/target/client/login"
 )
 
 var _ optional.LeaderAwareClient = (*clusterClient)(nil)
 
-// NewMember returns a client of one node of a Redis Cluster. If that node does not own a key, the
+// OpenMember returns a client of one node of a Redis Cluster. If that node does not own a key, the
 // client follows its MOVED redirection once. nodes has the addresses of all nodes; they need not be
 // those that the nodes announce.
-func NewMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string) harness.Client {
-	return OpenMember(n, nodes, workload, login.Login{})
-}
-
-// OpenMember is [NewMember] with a login.
-func OpenMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string, l login.Login) harness.Client {
+func OpenMember(n harness.NodeID, nodes map[harness.NodeID]string, o Options) harness.Client {
 	return &clusterClient{
-		node: n, nodes: nodes, workload: workload, login: l,
+		node: n, nodes: nodes, options: o,
 		open: make(map[harness.NodeID]*client), ids: make(map[string]harness.NodeID),
 	}
 }
 
 type clusterClient struct {
-	node     harness.NodeID
-	nodes    map[harness.NodeID]string
-	workload string
-	login    login.Login
-	open     map[harness.NodeID]*client
-	ids      map[string]harness.NodeID // by the IDs that Redis gives its nodes
+	node    harness.NodeID
+	nodes   map[harness.NodeID]string
+	options Options
+	open    map[harness.NodeID]*client
+	ids     map[string]harness.NodeID // by the IDs that Redis gives its nodes
 }
 
 func (cc *clusterClient) clientFor(n harness.NodeID) *client {
 	if cc.open[n] == nil {
-		cc.open[n] = Open(cc.nodes[n], cc.workload, cc.login.For(n)).(*client)
+		o := cc.options
+		o.Login = o.Login.For(n)
+		cc.open[n] = Open(cc.nodes[n], o).(*client)
 	}
 	return cc.open[n]
 }
