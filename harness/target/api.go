@@ -26,6 +26,7 @@ func (f *targetFile) parseAPI(dir string) (thirdparty.Protocol, error) {
 	api, err := apiclient.Parse(f.API, apiclient.Options{
 		Protocol: f.Protocol, Dir: dir, Settings: slices.AppendSeq(credentials, maps.Keys(f.Settings)),
 		AllowsLongPages: f.Listings.ExceedsLimit != "",
+		AllowsRepeats:   isTrue(f.Listings.Repeats),
 	})
 	if err != nil {
 		return nil, err

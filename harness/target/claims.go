@@ -2,6 +2,7 @@ package target
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -116,14 +117,14 @@ func (p *claimParser) renderText(field, template string) string {
 }
 
 func (p *claimParser) parseBool(field, template string) bool {
-	switch text := p.renderText(field, template); strings.ToLower(text) {
-	case "true", "yes", "on":
-		return true
-	case "", "false", "no", "off":
-	default:
-		p.require(false, field, "%q: write true or false", text)
-	}
-	return false
+	text := p.renderText(field, template)
+	isFalse := slices.Contains([]string{"", "false", "no", "off"}, strings.ToLower(text))
+	p.require(isTrue(text) || isFalse, field, "%q: write true or false", text)
+	return isTrue(text)
+}
+
+func isTrue(text string) bool {
+	return slices.Contains([]string{"true", "yes", "on"}, strings.ToLower(text))
 }
 
 func (p *claimParser) parseCount(field, template string) int {

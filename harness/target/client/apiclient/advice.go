@@ -20,6 +20,11 @@ func (api *API) describeAnswer(e *exchange) *harness.Answer {
 		Request: shorten(e.request, sampleBytesMax), Text: e.answer.quote(sampleBytesMax),
 	}
 
+	if advice := api.listingAdvice.Load(); advice != nil && e.kind() == (answerKind{harness.Scan, outcomeListed}) {
+		a.Doubt, a.Advice = harness.AnswerUndescribed, slices.Clone(*advice)
+		return a
+	}
+
 	switch a.Doubt {
 	case harness.AnswerAmbiguous:
 		a.Advice = []string{"The target file says that this is a missing key or a failed read. To tell a lost " +
@@ -66,7 +71,9 @@ func (api *API) adviceFor(e *exchange) (lines []string) {
 		if e.outcome == outcomeListed {
 			offer("the page is complete, and those paths are right", "ok", f.ok)
 		} else if f.name == harness.Scan {
-			offer("there are no further keys", "not-found", f.notFound)
+			notFound := append(slices.Clip(f.notFound), f.listing.emptyPageCondition(e.answer, c))
+			lines = append(lines, "If it means that the page has no keys, set this in api.scan:",
+				fmt.Sprintf("  not-found: %v", notFound))
 		}
 	case e.outcome == outcomeUnreadable:
 		lines = append(lines, e.adviceForValues()...)
@@ -84,6 +91,63 @@ func (api *API) adviceFor(e *exchange) (lines []string) {
 
 	offer("the request has failed, or may have", "failed", f.failed)
 	return lines
+}
+
+// emptyPageCondition returns the condition that an answer lacks its list. If the answer has no
+// fields or has that list, it returns the fallback.
+func (l *listing) emptyPageCondition(a *answer, fallback condition) condition {
+	list := newPath(l.listSteps()...)
+	if _, exists := a.lookUp(list, a.message); exists || !a.hasMessage || len(list.steps) == 0 {
+		return fallback
+	}
+	return condition{newComparison(list, "")}
+}
+
+// adviceForTrialPages returns advice if the healthy store's pages of the trials' keys suggest that
+// the description reads all listings wrongly. Those keys are the prefix and a number.
+func (l *listing) adviceForTrialPages(pages []*exchange, prefix string) []string {
+	var names []string
+	repeats, advances := false, false
+	for i, page := range pages {
+		names = append(names, page.names...)
+		if i > 0 && len(page.names) > 0 && l.sendsLast {
+			isRepeat := slices.Contains(pages[i-1].names, page.names[0])
+			repeats, advances = repeats || isRepeat, advances || !isRepeat
+		}
+	}
+
+	keyPattern := regexp.MustCompile(regexp.QuoteMeta(prefix) + `\d+`)
+	isVerbatim := func(name string) bool { return keyPattern.FindString(name) == name }
+	if len(names) > 0 && !slices.ContainsFunc(names, isVerbatim) && l.listedAs != keyStep {
+		i := slices.IndexFunc(names, keyPattern.MatchString)
+		if i >= 0 {
+			key := keyPattern.FindString(names[i])
+			listed := strings.Replace(cmp.Or(l.listedAs, keyStep), keyStep, names[i], 1)
+			pattern := strings.Replace(listed, key, keyStep, 1)
+			return []string{
+				fmt.Sprintf("The healthy store listed the key %q as %q.", key, listed),
+				"If it lists all keys like that by design, set this in api.scan:", "  listed-as: " + yamlText(pattern),
+				"If it should list keys as they were written, set this in api.scan:", "  listed-as: " + keyStep,
+			}
+		}
+		if !l.filtersLocally { // otherwise the trial may not have got past other keys
+			return []string{
+				fmt.Sprintf("The healthy store listed %q, and not the keys such as %q.", names[0], prefix+"0"),
+				"If the answer has the keys elsewhere or in base64, correct api.scan.keys: see docs/reference/API.md.",
+				"If the store encodes or shortens keys, write a client program: see docs/guides/CLIENTS.md.",
+				"If it should list keys as they were written, set this in api.scan:", "  listed-as: " + keyStep,
+			}
+		}
+	}
+
+	if repeats && !advances && !l.statesInclusive {
+		return []string{
+			"Each page of the healthy store began with $last, the last key of the page before.",
+			"If a page begins with that key by design, set this in api.scan:", "  inclusive: true",
+			"If a page should begin after that key, set this in api.scan:", "  inclusive: false",
+		}
+	}
+	return nil
 }
 
 // adviceForValues says how to describe values that the answer to a read has in another place.

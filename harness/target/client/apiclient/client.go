@@ -27,6 +27,8 @@ type Options struct {
 	Settings []string // the settings that requests may use as variables
 	// AllowsLongPages says that a page of a listing may exceed its limit.
 	AllowsLongPages bool
+	// AllowsRepeats says that a listing may repeat a key, so a page may begin with $last.
+	AllowsRepeats bool
 }
 
 // An API is a valid description of a store's API.
@@ -35,6 +37,8 @@ type API struct {
 	options     Options
 	description *description
 	schema      atomic.Pointer[schema] // of gRPC; with reflection it is nil until a node has answered
+	// listingAdvice is set if the description may not fit the healthy store's listings.
+	listingAdvice atomic.Pointer[[]string]
 
 	mu    sync.Mutex
 	usual map[answerKind]usualAnswers

@@ -159,7 +159,10 @@ func (c condition) String() string {
 
 	var texts []string
 	for _, part := range c {
-		want := yamlText(part.want)
+		want := "null"
+		if part.want != "" {
+			want = yamlText(part.want)
+		}
 		if part.negated {
 			want = "{not: " + want + "}"
 		}

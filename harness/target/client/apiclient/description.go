@@ -77,7 +77,7 @@ func signatureOf(function string, hasContexts bool) signature {
 		return signature{[]string{"nodes", "separator"}, key, nil}
 	case harness.Scan:
 		return signature{
-			fields:   []string{"not-found", "keys", "separator", "next", "last-page", "start"},
+			fields:   []string{"not-found", "keys", "separator", "next", "last-page", "start", "listed-as", "inclusive"},
 			optional: []string{prefixVariable, limitVariable, nextVariable, lastVariable},
 		}
 	}

@@ -20,6 +20,11 @@ type listing struct {
 	start          textTemplate // fills $next and $last for the first page; nil: they are not set
 	sendsLast      bool         // a page continues after the last key of the page before
 	filtersLocally bool         // the request has no prefix, so the store lists all keys
+	listedAs       string       // how the store writes $key in a page; empty: not stated
+
+	// isInclusive says that a page may begin with the last key of the page before. Such a page is
+	// asked for one more key.
+	isInclusive, statesInclusive bool
 }
 
 // parseListing parses the fields of scan or owners. It must follow the parsing of the request.
@@ -63,6 +68,20 @@ func (p *parser) parsePaging(l *listing, n *yamlfile.Node) {
 		p.addf(n.Line, "scan must send $limit; if the store takes no limit, write listings: {exceeds-limit: true}")
 	}
 
+	inclusive := n.Values["inclusive"]
+	l.isInclusive, l.statesInclusive = p.parseBool(inclusive), inclusive != nil
+	if !l.statesInclusive {
+		l.isInclusive = l.sendsLast && p.AllowsRepeats
+	} else if !l.sendsLast {
+		p.addf(inclusive.Line, "scan has the field inclusive, so it must send $last")
+	}
+
+	if listedAs := n.Values["listed-as"]; listedAs != nil {
+		if l.listedAs = p.parseText(listedAs); strings.Count(l.listedAs, keyStep) != 1 {
+			p.addf(listedAs.Line, "listed-as must have $key once, as in /$key")
+		}
+	}
+
 	if start := n.Values["start"]; start != nil {
 		p.variables = map[string]bool{prefixVariable: false}
 		l.start = p.parseTemplate(start.Line, p.parseText(start))
@@ -79,6 +98,9 @@ func (l *listing) addPageVariables(v variables, page harness.Page) {
 	delete(v, lastVariable)
 
 	position, isSet := decodeJSON([]byte(page.After))
+	if isSet && l.isInclusive {
+		v[limitVariable] = page.Limit + 1
+	}
 	if !isSet && l.start != nil {
 		text, _ := l.start.fill(v)
 		position, isSet = typedLiteral(text), true
@@ -124,16 +146,21 @@ func (l *listing) readNames(a *answer) (names []string, err error) {
 // interpretListing sets the outcome, the reading and the error of scan or owners.
 func (e *exchange) interpretListing(page *harness.Page) {
 	f, a := e.function, e.answer
-	if f.notFound.holdFor(a, e.err != nil) {
-		e.outcome, e.reading.Listing, e.err = outcomeListed, &harness.Listing{}, nil
-		return
-	}
-	if e.err != nil {
+	notFound := f.notFound.holdFor(a, e.err != nil)
+	if e.err != nil && !notFound {
 		return
 	}
 
 	names, err := f.listing.readNames(a)
-	if e.outcome = outcomeListed; err != nil {
+	for i, name := range names {
+		names[i] = f.listing.keyOf(name)
+	}
+	if notFound && !f.listing.hasKeys(a, names, page.Prefix) {
+		e.outcome, e.reading.Listing, e.err = outcomeListed, f.listing.emptyPageOf(a, *page), nil
+		return
+	}
+
+	if e.outcome, e.names = outcomeListed, names; err != nil {
 		e.outcome, e.err = outcomeUnreadable, err
 		return
 	}
@@ -142,13 +169,51 @@ func (e *exchange) interpretListing(page *harness.Page) {
 		for _, name := range names {
 			e.reading.Owners = append(e.reading.Owners, harness.NodeID(name))
 		}
-	} else if e.reading.Listing, e.err = f.listing.pageOf(a, names, page.Prefix); e.err != nil {
+	} else if e.reading.Listing, e.err = f.listing.pageOf(a, slices.Clone(names), *page); e.err != nil {
 		e.outcome = outcomeError
 	}
 }
 
+// keyOf returns the key that a listed name stands for.
+func (l *listing) keyOf(name string) string {
+	before, after, _ := strings.Cut(l.listedAs, keyStep)
+	key, hasBefore := strings.CutPrefix(name, before)
+	key, hasAfter := strings.CutSuffix(key, after)
+	if !hasBefore || !hasAfter {
+		return name
+	}
+	return key
+}
+
+// hasKeys reports whether the names in an answer are keys, and not the text or the fields of a
+// message that says that there are none.
+func (l *listing) hasKeys(a *answer, names []string, prefix string) bool {
+	value, _ := a.lookUp(l.names, a.message)
+	items, _ := value.([]any)
+	return len(items) > 0 && a.meaning == statusSuccess ||
+		slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// emptyPageOf returns the page of an answer without a list. Only a new token continues the listing.
+func (l *listing) emptyPageOf(a *answer, request harness.Page) *harness.Listing {
+	page, err := l.pageOf(a, nil, request)
+	if err != nil || a.meaning != statusSuccess || page.Next == request.After {
+		return &harness.Listing{}
+	}
+	return page
+}
+
 // pageOf returns the page with the keys of an answer. Its token is JSON, so that it keeps its type.
-func (l *listing) pageOf(a *answer, keys []string, prefix string) (*harness.Listing, error) {
+func (l *listing) pageOf(a *answer, keys []string, request harness.Page) (*harness.Listing, error) {
+	hasExtraKey := false
+	if last, isSet := decodeJSON([]byte(request.After)); isSet && l.isInclusive && len(keys) > 0 {
+		if keys[0] == textOf(last) {
+			keys = keys[1:]
+		} else if hasExtraKey = len(keys) == request.Limit+1; hasExtraKey { // $last has been deleted
+			keys = keys[:request.Limit]
+		}
+	}
+
 	var position any
 	switch {
 	case l.next != nil:
@@ -157,14 +222,14 @@ func (l *listing) pageOf(a *answer, keys []string, prefix string) (*harness.List
 		position = keys[len(keys)-1]
 	}
 
-	isLast := l.lastPage.holdFor(a, false)
+	isLast := l.lastPage.holdFor(a, false) && !hasExtraKey
 	if l.lastPage == nil {
 		isLast = position == nil || l.next != nil && isEmpty(textOf(position))
 	}
 
 	page := &harness.Listing{Keys: keys}
 	if l.filtersLocally {
-		page.Keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, prefix) })
+		page.Keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.HasPrefix(key, request.Prefix) })
 	}
 
 	switch {
@@ -177,13 +242,16 @@ func (l *listing) pageOf(a *answer, keys []string, prefix string) (*harness.List
 	return page, nil
 }
 
+// listSteps returns the steps to the list whose items have the names.
+func (l *listing) listSteps() []string {
+	if i := slices.Index(l.names.steps, everyStep); i >= 0 {
+		return l.names.steps[:i]
+	}
+	return l.names.steps
+}
+
 // changesFromPageToPage reports whether steps lead to the names of a listing, or to its token.
 func (l *listing) changesFromPageToPage(steps []string) bool {
-	list := l.names.steps
-	if i := slices.Index(list, everyStep); i >= 0 {
-		list = list[:i]
-	}
-
 	leadsTo := func(start []string) bool { return len(steps) >= len(start) && slices.Equal(steps[:len(start)], start) }
-	return leadsTo(list) || l.names.startsWith(bodyStep) || l.next != nil && leadsTo(l.next.steps)
+	return leadsTo(l.listSteps()) || l.names.startsWith(bodyStep) || l.next != nil && leadsTo(l.next.steps)
 }

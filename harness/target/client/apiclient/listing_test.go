@@ -82,10 +82,32 @@ func TestScanFollowsTheDescribedPages(t *testing.T) {
 			map[string]string{first: "k1\nk2\nk3\n"},
 			all,
 		},
-		"no list":          {byToken, map[string]string{first: `{}`}, "mismatch"},
-		"no list, stated":  {byToken + ", not-found: {keys: null}", map[string]string{first: `{}`}, "[]"},
-		"404":              {byToken, nil, "mismatch"},
-		"404, stated":      {byToken + ", not-found: 404", nil, "[]"},
+		"no list":         {byToken, map[string]string{first: `{}`}, "mismatch"},
+		"no list, stated": {byToken + ", not-found: {keys: null}", map[string]string{first: `{}`}, "[]"},
+		"404":             {byToken, nil, "mismatch"},
+		"404, stated":     {byToken + ", not-found: 404", nil, "[]"},
+		"keys, although stated as not found": {byToken + ", not-found: {$status: 200, more: false}", map[string]string{
+			first: `{"keys":["k1","k2"],"c":"a","more":true}`, first + "&c=a": `{"keys":["k3"],"more":false}`,
+		}, all},
+		"a token without a list": {byToken + ", not-found: {keys: null}", map[string]string{
+			first: `{"c":"a"}`, first + "&c=a": `{"keys":["k1","k2"],"c":"b"}`, first + "&c=b": `{"c":"b"}`,
+		}, "[k1 k2]"},
+		"a message in place of keys": {
+			"call: 'GET /?p=$prefix&n=$limit&a=$last', keys: ., not-found: {note: empty}",
+			map[string]string{first: `{"note":"empty"}`},
+			"[]",
+		},
+		"decorated keys": {byKey + ", listed-as: /$key.json", map[string]string{
+			first: `{"keys":["/k1.json","/k2"]}`, first + "&a=%2Fk2": `{"keys":["/k3.json"]}`,
+			first + "&a=k3": `{"keys":[]}`,
+		}, "[k1 /k2 k3]"},
+		"from the last key": {byKey + ", inclusive: true", map[string]string{
+			first: `{"keys":["k1","k2"]}`, "/?p=k&n=3&a=k2": `{"keys":["k2","k3"]}`, "/?p=k&n=3&a=k3": `{"keys":["k3"]}`,
+		}, all},
+		"from a deleted key": {byKey + ", inclusive: true, last-page: {more: false}", map[string]string{
+			first: `{"keys":["k1","k2"],"more":true}`, "/?p=k&n=3&a=k2": `{"keys":["k3","k4","k5"]}`,
+			"/?p=k&n=3&a=k4": `{"keys":["k4","k5"]}`,
+		}, "[k1 k2 k3 k4 k5]"},
 		"items with parts": {byToken, map[string]string{first: `{"keys":[{"k":"k1"}]}`}, "mismatch"},
 		"an error":         {byToken, map[string]string{first: `{"keys":[],"error":"no quorum"}`}, "error"},
 		"no way on": {
@@ -190,4 +212,40 @@ func TestPageInANewFormIsAskedAbout(t *testing.T) {
 
 	res := s.expect(t, harness.Unknown, "failed: {$status: 200, partial: true}")
 	s.followAdvice(t, res, "complete").expect(t, harness.Invalid)
+}
+
+func TestPageWithoutItsListIsAskedAbout(t *testing.T) {
+	s := fakeStore{scan: "next: cursor", omitsEmptyList: true, test: engine.Test{Workload: "scan"}}
+	s = s.followAdvice(t, s.expect(t, harness.Unknown, "not-found: {keys: null}"), "no keys")
+	s.expect(t, harness.Valid)
+
+	s.listsDeleted = true
+	s.expect(t, harness.Invalid)
+}
+
+func TestFormOfAllListingsIsAskedAbout(t *testing.T) {
+	const byKey = "call: GET /$prefix/$limit/$last"
+	for line, s := range map[string]fakeStore{
+		`listed-as: "/$key"`:        {scan: "next: cursor", listedAs: "/%s"},
+		`listed-as: $key.json`:      {scan: "next: cursor\nok: {partial: false}", listedAs: "%s.json"},
+		`listed-as: "kv/$key.json"`: {scan: "next: cursor\nlisted-as: kv/$key", listedAs: "kv/%s.json"},
+		"inclusive: true":           {scan: byKey + "\nlast-page: {more: false}", listsInclusively: true},
+	} {
+		t.Run(line, func(t *testing.T) {
+			s.test = engine.Test{Workload: "scan"}
+			res := s.expect(t, harness.Unknown, line)
+			s.followAdvice(t, res, "should").expect(t, harness.Invalid)
+
+			s = s.followAdvice(t, res, "by design")
+			s.expect(t, harness.Valid)
+			s.listsDeleted = true
+			s.expect(t, harness.Invalid)
+		})
+	}
+
+	s := fakeStore{scan: "next: cursor", listedAs: "%x", test: engine.Test{Workload: "scan"}}
+	s.expect(t, harness.Unknown, "write a client program")
+
+	s.listedAs, s.listsInclusively = "", true // the store's own token is wrong
+	s.expect(t, harness.Invalid)
 }

@@ -33,6 +33,7 @@ type exchange struct {
 
 	outcome outcome
 	reading harness.Reading
+	names   []string // of scan or owners, before any is dropped
 	err     error
 }
 

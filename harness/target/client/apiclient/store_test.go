@@ -47,6 +47,8 @@ type fakeStore struct {
 	takesRefusedWrites                bool   // such a node stores a write, whatever it answers
 	ignoresTTL                        bool
 	listsDeleted                      bool
+	listedAs                          string // a format for the keys of a page; optional
+	listsInclusively, omitsEmptyList  bool
 	// override may replace the answer to a request, which then has no effect.
 	override func(r fakeRequest) string
 
@@ -157,12 +159,19 @@ func (s *runningStore) apply(r fakeRequest) string {
 func (s *runningStore) listKeys(page harness.Page) string {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.expiries)), func(key string) bool {
 		_, exists := s.values[key]
-		return !exists && !s.listsDeleted || !strings.HasPrefix(key, page.Prefix) || key <= page.After
+		return !exists && !s.listsDeleted || !strings.HasPrefix(key, page.Prefix) || key < page.After ||
+			key == page.After && !s.listsInclusively
 	})
 
-	answer := map[string]any{"keys": keys, "more": len(keys) > page.Limit, "partial": false}
+	answer := map[string]any{"more": len(keys) > page.Limit, "partial": false}
 	if len(keys) > page.Limit {
-		answer["keys"], answer["cursor"] = keys[:page.Limit], keys[page.Limit-1]
+		keys, answer["cursor"] = keys[:page.Limit], keys[page.Limit-1]
+	}
+	for i, key := range keys {
+		keys[i] = fmt.Sprintf(cmp.Or(s.listedAs, "%s"), key)
+	}
+	if len(keys) > 0 || !s.omitsEmptyList {
+		answer["keys"] = keys
 	}
 	return "200 " + string(encodeJSON(answer))
 }

@@ -108,11 +108,13 @@ func (t *keyTrial) tryMisses(ctx context.Context, writtenKey string) bool {
 
 // tryListings lists the keys of all trials page by page, and then a prefix without keys. The answers
 // count only if the listing had more keys than one page holds, because a wrong path in the description
-// would otherwise make the store seem to omit keys.
+// would otherwise make the store seem to omit keys. If the description may not fit the pages, the
+// client doubts all later ones.
 func (t *keyTrial) tryListings(ctx context.Context, prefix string) bool {
 	scan := func(page harness.Page) harness.Op { return harness.Op{F: harness.Scan, Page: &page} }
 	before, keys := len(t.observations), 0
 
+	var pages []*exchange
 	page := harness.Page{Prefix: prefix, Limit: trialPageLimit}
 	for range trialPagesMax {
 		last := t.repeat(ctx, scan(page), outcomeListed)
@@ -120,12 +122,16 @@ func (t *keyTrial) tryListings(ctx context.Context, prefix string) bool {
 			break
 		}
 
-		keys += len(last.reading.Listing.Keys)
+		pages, keys = append(pages, last), keys+len(last.reading.Listing.Keys)
 		if page.After = last.reading.Listing.Next; page.After == "" {
 			break
 		}
 	}
 
+	api := t.client.api
+	if advice := api.description.functions[harness.Scan].listing.adviceForTrialPages(pages, prefix); advice != nil {
+		api.listingAdvice.Store(&advice)
+	}
 	if keys <= trialPageLimit && page.After == "" {
 		t.observations = t.observations[:before]
 		return false

@@ -56,7 +56,7 @@ func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
 		`[500, 202]`:                          {put: "failed: 500", refusedWrite: "202", spills: true},
 		`{$status: 200, status: error}`:       {created: `200 {"status":"ok"}`, refusedWrite: `200 {"status":"error"}`},
 		`{$status: 200, code: 503}`:           {created: `200 {"code":200}`, refusedWrite: `200 {"code":503}`},
-		`{$status: 200, success: ""}`:         {created: `200 {"success":true,"n":1}`, refusedWrite: `200 {"n":1}`},
+		`{$status: 200, success: null}`:       {created: `200 {"success":true,"n":1}`, refusedWrite: `200 {"n":1}`},
 		`{$status: 200, message: "* is off"}`: {created: `200 {"success":true}`, refusedWrite: `200 {"message":"n2 is off"}`},
 		`{$status: 200, $body: "not stored"}`: {created: "200 stored", refusedWrite: "200 not stored"},
 		`{$status: 200, $body: "*\"done\"*"}`: {created: `200 {"n":1}`, refusedWrite: `200 {"n":1,"done":false}`},
