@@ -144,7 +144,12 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 		p.Notef("%s", line)
 	}
 
-	p.useShell(p.job.shell(c))
+	shell := p.job.shell(c)
+	if local, ok := shell.(*localShell); ok {
+		defer local.Close()
+	}
+
+	p.useShell(shell)
 	p.Session.OwnsNodes = !p.job.hasExternalNodes()
 	if err := p.checkRepairCanRun(p.Session.Shell); err != nil {
 		return engine.NotStartedResult(err)
