@@ -34,12 +34,17 @@ func (o Options) ReadsLimit(keys int) time.Duration {
 	return o.finalReadsLimit(keys) + o.EqualLimit + o.earlierRunReadsLimit() + o.repairLimit()
 }
 
-// repairLimit is how long one repair by the store's command may take, with the wait for its end.
+// repairLimit is how long one repair of all nodes may take, with the wait for its end.
 func (o Options) repairLimit() time.Duration {
 	if !o.hasRepairCommand() {
 		return 0
 	}
-	return 2 * o.SettleLimit
+
+	nodes := len(o.Cluster.Nodes())
+	if r, ok := o.Cluster.(harness.Resizer); ok {
+		nodes += len(r.Spares())
+	}
+	return time.Duration(nodes+1) * o.SettleLimit
 }
 
 func (o Options) finalReadsLimit(keys int) time.Duration {

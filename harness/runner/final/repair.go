@@ -19,9 +19,6 @@ func (o Options) neverRepairs() bool { return o.Workload.Terms.Repair == harness
 // runRepairCommand runs the store's repair on the nodes that hold data, one after the other as an
 // operator would, and records each result. It stops at the first node on which the repair fails.
 func (r *phase) runRepairCommand(ctx context.Context, in harness.Phase) {
-	ctx, cancel := context.WithTimeout(ctx, r.opts.SettleLimit)
-	defer cancel()
-
 	for _, n := range slices.DeleteFunc(slices.Concat(r.Members(), r.backends()), r.opts.Plan.Layout.HoldsNoData) {
 		if r.isDamaged(n) && !r.isReady(ctx, n) {
 			continue
@@ -44,15 +41,18 @@ func (r *phase) runRepairCommand(ctx context.Context, in harness.Phase) {
 	}
 }
 
-// repairNode retries the repair until ctx ends, because nodes may take a while to see that their peers
-// are back. It returns the error of the last attempt that was not cut short.
+// repairNode retries the repair for the time to settle, because nodes may take a while to see that
+// their peers are back. It returns the error of the last attempt that was not cut short.
 func (r *phase) repairNode(ctx context.Context, n harness.NodeID) error {
 	repairer, able := r.opts.Target.(optional.Repairer)
 	if !able {
 		return errors.New("the target has no repair command")
 	}
 
-	last := fmt.Errorf("the repair of all nodes did not end within %v: raise --settle", r.opts.SettleLimit)
+	ctx, cancel := context.WithTimeout(ctx, r.opts.SettleLimit)
+	defer cancel()
+
+	last := fmt.Errorf("it did not end within %v: raise --settle", r.opts.SettleLimit)
 	for {
 		err := repairer.Repair(ctx, r.opts.Cluster, n)
 		if err == nil {
