@@ -53,6 +53,7 @@ type replicasCheck struct {
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
 
 	durabilityDoubts []string // why the claim of durable replicas could not be decided
+	locality         localityEvidence
 
 	convergenceWaitOver bool // the wait for the copies to converge is over
 	undecided           undecidedKeyCounts
@@ -165,6 +166,7 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 		unclaimed:           make(map[string]int),
 		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
 		replication:         make(replicationCounts),
+		locality:            localityEvidence{attempts: make(map[harness.NodeID][]copyAttempt)},
 	}
 	c.found.CountsOnly = true
 	c.initClaimCounts()
@@ -178,6 +180,7 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 			if ctx.Err() != nil {
 				return nil
 			}
+			c.noteLocality(k)
 			c.markIfLostAtEnd(k)
 			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
 				c.checkSuccessiveReads(k, n)
@@ -219,7 +222,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 		checked = "no local copy: " + c.explainNoCopies()
 	}
 
-	doubts := slices.Concat(c.convergenceDoubts(), c.durabilityDoubts)
+	doubts := slices.Concat(c.localityDoubts(), c.convergenceDoubts(), c.durabilityDoubts)
 	f := c.found.Finding(checked, doubts, map[string]float64{
 		"copies": float64(c.successfulReads), "compared": float64(c.comparedReadPairs), "writes": float64(counted),
 	})

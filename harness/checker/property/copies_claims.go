@@ -36,13 +36,13 @@ func (c *replicasCheck) initClaimCounts() {
 // client offers for checking these claims.
 func (c *replicasCheck) claims() []harness.ClaimResult {
 	claimed := c.terms.Replication
-	all := []harness.ClaimResult{}
+	all, notLocal := []harness.ClaimResult{}, c.localityDoubts()
 
 	// add lists a claim. exercised is false if the run's flags may be why the claim was not
 	// checked.
 	add := func(count claim.CaseCounter, exercised bool, advice string, doubts ...string) {
 		r := count.Result(advice)
-		if len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
+		if doubts = slices.Concat(notLocal, doubts); len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
 			all = append(all, claim.NotChecked(r.Name, strings.Join(doubts, "; ")))
 			return
 		}

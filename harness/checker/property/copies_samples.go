@@ -58,7 +58,8 @@ type copySamples struct {
 // the final reads.
 type sampledKey struct {
 	*keyHistory
-	copies map[harness.NodeID][]*operation // successful reads, in order
+	copies      map[harness.NodeID][]*operation // successful reads, in order
+	failedReads []*operation                    // of copies
 	// readsAfterLoad has each node's last attempt to read its copy between the end of the load and
 	// the key's final reads.
 	readsAfterLoad map[harness.NodeID]*operation
@@ -253,6 +254,7 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 		k.failedInLoad++
 	}
 	if o.outcome != harness.OK {
+		k.failedReads = append(k.failedReads, o)
 		s.firstReadError = cmp.Or(s.firstReadError, fmt.Sprintf("%s answered %q", n, problem))
 		return
 	}
