@@ -140,14 +140,6 @@ var (
 		overlap:    engine.OverlapWindows,
 		companions: []namedFault{killOne, isolate},
 	}
-	overlapping = &faultPattern{
-		name: "overlapping faults",
-		accepts: func(f namedFault) bool {
-			return !f.hasEffect(lastingEffects|harness.ChangesMembers) && !f.isSequence()
-		},
-		kindsMax: 3,
-		namesMax: 2,
-	}
 	// The damaged node must then lead, because a follower would be repaired. It may also stay down,
 	// so no other fault follows.
 	damagedFilesPattern = &faultPattern{
@@ -159,7 +151,7 @@ var (
 	}
 
 	patterns = []*faultPattern{
-		inTurn, movingDataPattern, rapidRestartsPattern, maintenancePattern, overlapping, damagedFilesPattern,
+		inTurn, movingDataPattern, rapidRestartsPattern, maintenancePattern, damagedFilesPattern,
 		rapidFaultsPattern, crashPointsPattern,
 	}
 

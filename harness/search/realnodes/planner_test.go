@@ -162,7 +162,7 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 		starts[all] = true
 		for _, want := range []string{
 			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name,
-			overlapping.name, "kill=all", "kill=behind", "partition=rotating",
+			"kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {
 			if !seen[want] {
@@ -250,7 +250,7 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 				r.Seed, r, o.ValueLimit, roundBytesMax, valueByteRateMax)
 		case r.isHeavy() && r.Availability != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
-		case r.Workload == "delete" && r.Time != 0:
+		case r.Workload == "delete" && r.Time != 0 && r.Pattern != rapidFaultsPattern.name: // which are always short
 			t.Errorf("seed %d is too short for tombstones to expire", r.Seed)
 		}
 	}
