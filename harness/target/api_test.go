@@ -56,3 +56,20 @@ api:
 		t.Errorf("got %q, want %q", keys, all)
 	}
 }
+
+func TestKeyVariableIsNoSecret(t *testing.T) {
+	s, err := parseTargetFile("s.yaml", t.TempDir(), "", []byte(`name: s
+protocol: http
+port: 1
+api:
+  get: {call: "GET /kv?key=$key", value: $body}
+  put: {call: "PUT /kv?key=$key&password=Tr0ub4dor", body: $value}
+`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if got, err := s.SecretValues(); err != nil || !slices.Equal(got, []string{"Tr0ub4dor"}) {
+		t.Errorf("got the secrets %q, %v; want only the password", got, err)
+	}
+}

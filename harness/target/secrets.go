@@ -70,6 +70,9 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 		}
 	}
 
+	// In a request such as "GET /kv?key=$key", this is a variable. Advice about api must show it.
+	maps.DeleteFunc(found, func(_, value string) bool { return value == "$key" })
+
 	unsetErr := referred.Load(os.LookupEnv, texts...)
 	found.AddForMasking(slices.Collect(maps.Values(referred))...)
 	return fileSecrets{slices.Collect(maps.Values(found)), unsetErr}
