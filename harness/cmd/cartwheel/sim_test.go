@@ -92,6 +92,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 		"fault-time", "gap-time", "writes", "keys", "value-size", "placement",
 		"faults-until", "ops-until",
 		"unusual-keys", "overlap", "zones", "atomic-conditions",
+		"episode", // a search in simulation draws its own faults
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {
