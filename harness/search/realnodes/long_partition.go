@@ -8,10 +8,8 @@ import (
 	"cartwheel/harness/search/hunt"
 )
 
-// A store that does not say when it notices a fault gets faults of a few seconds. Its failure
-// detector, and all that follows from it, might never run. So each hunt of such a store has two
-// long partitions. Any other hunt has the longer one, because a store may give up on a peer long
-// after it has noticed the fault.
+// Each hunt has a long partition, because a store may give up on a peer long after it has noticed a
+// fault. A store without a notice gets faults of a few seconds otherwise, and so a second one.
 //
 // The longer one outlasts most failure detectors. The built-in target files have their defaults,
 // with sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis
@@ -42,20 +40,18 @@ func (r round) isLongPartition() bool {
 // nextLongPartition is the source of the long partitions that the extra cluster has not had.
 func (p *planner) nextLongPartition() (round, bool) {
 	offered := expandFaultChoices(p.offer.Faults)
-	selection, ok := p.selectLongPartition(offered, p.isLongPartitionDue)
-	if !ok {
-		return round{}, false
+	if selection, ok := p.selectLongPartition(offered, p.isLongPartitionDue); ok {
+		return p.drawRound(selection, offered), true
 	}
-	return p.drawRound(selection, offered), true
+	return round{}, false
 }
 
 // possibleLongPartitions returns none if the user has said how long faults must be.
 func (p *planner) possibleLongPartitions(offered []namedFault) []*faultPattern {
-	isNeeded := p.userChoices.FaultTime+p.userChoices.Time == 0 && !p.runsOnlyEpisodes()
-	if !isNeeded || !p.offer.CanAlternateFaults || !slices.Contains(offered, halves) {
+	switch isNeeded := p.userChoices.FaultTime+p.userChoices.Time == 0 && !p.runsOnlyEpisodes(); {
+	case !isNeeded, !p.offer.CanAlternateFaults, !slices.Contains(offered, halves):
 		return nil
-	}
-	if p.offer.Notice > 0 {
+	case p.offer.Notice > 0:
 		return []*faultPattern{slowDetection}
 	}
 	return []*faultPattern{quickDetection, slowDetection}
