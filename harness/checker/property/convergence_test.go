@@ -2,6 +2,8 @@ package property_test
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -28,11 +30,12 @@ var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdic
 // A convergenceCase is a run of a [replicatedStore]: 6 s of load, and time to converge.
 type convergenceCase struct {
 	replicaDesign
-	seed     uint64
-	workload string
-	model    harness.ConsistencyModel
-	declared harness.RepairMode
-	settle   time.Duration // 0: 30 s
+	seed      uint64
+	workload  string
+	model     harness.ConsistencyModel
+	declared  harness.RepairMode
+	settle    time.Duration // 0: 30 s
+	healFails bool
 	// When a first signal ends the load, and when a second one stops the run; 0: never.
 	endLoadAt, stopAt time.Duration
 }
@@ -107,6 +110,9 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
 				Start: c.outageStart, Stop: 5500 * time.Millisecond,
 			}},
+		}
+		if c.healFails {
+			o.Nemesis = new(lastingPause)
 		}
 		if c.gateway {
 			o.Cluster = fake.New(1)
@@ -270,5 +276,24 @@ func TestEndlessNewAnswersDoNotProlongTheFinalReads(t *testing.T) {
 	res, _ := c.run(t)
 	if took := res.Phases[len(res.Phases)-1].End - res.Phases[0].End; res.Verdict != harness.Invalid || took > 4*c.settle {
 		t.Errorf("got %s %v after the load, want invalid within %v", res.Verdict, took, 4*c.settle)
+	}
+}
+
+// A lastingPause is a fault whose heal reports an error. Its nodes do run again, so that the run can
+// read them.
+type lastingPause struct{ nemesis.Pause }
+
+func (p *lastingPause) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, _ *harness.Evidence, now func() time.Duration,
+) error {
+	return errors.Join(p.Pause.Heal(ctx, c, f, new(harness.Evidence), now), errors.New("cannot heal"))
+}
+
+func TestFaultThatWasNotHealedExplainsStaleReplicas(t *testing.T) {
+	c := unrepairedCase()
+	c.healFails = true
+	for _, c.workload = range []string{"unique", "scan"} {
+		res, _ := c.run(t)
+		expectResult(t, res, harness.Unknown, "a fault could not be healed")
 	}
 }

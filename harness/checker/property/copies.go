@@ -164,7 +164,7 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 		found:               finding.Collect(finding.Terms{}, copyAnomalyKinds()...),
 		examples:            make(map[string]*finding.Collector),
 		unclaimed:           make(map[string]int),
-		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
+		convergenceWaitOver: s.hasFinalReads && !mayStillConverge(s.outline),
 		replication:         make(replicationCounts),
 		locality:            localityEvidence{attempts: make(map[harness.NodeID][]copyAttempt)},
 	}

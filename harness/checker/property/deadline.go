@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // repairableKinds are the kinds of anomalies that a store might have repaired, given more time.
@@ -46,7 +47,11 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.R
 	}
 
 	waited := formatSeconds(h[len(h)-1].Time - h[start].Time)
-	if slices.ContainsFunc(h[start:], isStillConverging) {
+	switch {
+	case slices.ContainsFunc(h, leavesNodesSeparated):
+		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
+		f.Summary += ", but a fault could not be healed"
+	case slices.ContainsFunc(h[start:], isStillConverging):
 		f.Verdict, f.Doubt, f.Anomalies, f.Counts = harness.Unknown, doubt.StillConverging, nil, nil
 		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
 	}
@@ -127,6 +132,23 @@ func (s *copySamples) isLostEverywhere(k *sampledKey) bool {
 	return slices.ContainsFunc(k.acked, func(w *operation) bool {
 		return s.isLostAtEnd(k, w) && s.allReadsLack(k, copies, w)
 	})
+}
+
+// mayStillConverge reports whether the store has not had its chance to converge.
+func mayStillConverge(h []harness.Op) bool {
+	return slices.ContainsFunc(h, isStillConverging) || slices.ContainsFunc(h, leavesNodesSeparated)
+}
+
+// leavesNodesSeparated reports whether a history line is the failed heal of a fault that may keep
+// running nodes from reaching each other.
+func leavesNodesSeparated(op harness.Op) bool {
+	if op.Fault == nil || op.Evidence == nil || op.Action != timeline.Heal || op.Kind == harness.OK {
+		return false
+	}
+
+	stillShows := func(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }
+	return op.Fault.Does(harness.BlocksLinks|harness.FreezesNodes|harness.RunsUserCode) &&
+		(op.Evidence.Healed == 0 || slices.ContainsFunc(op.Evidence.Probes, stillShows))
 }
 
 // isStillConverging reports whether a history line shows that the runner stopped waiting too early:

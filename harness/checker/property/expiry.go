@@ -154,7 +154,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 		recovery:    uptime.AllowedRecoveryTime(e.terms.TimeLimits),
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
-		converging:  slices.ContainsFunc(h, isStillConverging),
+		converging:  mayStillConverge(h),
 		found: finding.Collect(finding.Terms{}, OutlivedTTL, OldValueAfterExpiry, ExpiredEarly,
 			replica.LostWrite, replica.Resurrected, causality.Stale, finalstate.DivergentKind),
 	}

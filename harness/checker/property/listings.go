@@ -123,7 +123,7 @@ func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
 		terms:       t,
 		faults:      timeline.Windows(outline),
 		losses:      diskLossesOf(outline),
-		converging:  slices.ContainsFunc(outline, isStillConverging),
+		converging:  mayStillConverge(outline),
 		found: finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
