@@ -77,7 +77,8 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 		if written[key] {
 			last := slices.MaxFunc(slices.Collect(maps.Values(byNode)), byIndex)
 			reads.Failed = append(reads.Failed, UnreadableKey{
-				Key: key, Nodes: slices.Sorted(maps.Keys(byNode)), LastFailure: last, IsReadElsewhere: mayBeReadable[key],
+				Key: key, Nodes: slices.Sorted(maps.Keys(byNode)), LastFailure: last,
+				IsReadElsewhere: mayBeReadable[key],
 			})
 		}
 	}

@@ -274,7 +274,8 @@ func TestEndlessNewAnswersDoNotProlongTheFinalReads(t *testing.T) {
 	c := unrepairedCase()
 	c.inventsValues, c.slowdown, c.settle = true, s/50, 10*s
 	res, _ := c.run(t)
-	if took := res.Phases[len(res.Phases)-1].End - res.Phases[0].End; res.Verdict != harness.Invalid || took > 4*c.settle {
+	took := res.Phases[len(res.Phases)-1].End - res.Phases[0].End
+	if res.Verdict != harness.Invalid || took > 4*c.settle {
 		t.Errorf("got %s %v after the load, want invalid within %v", res.Verdict, took, 4*c.settle)
 	}
 }

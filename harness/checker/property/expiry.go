@@ -500,7 +500,8 @@ type expiryAdapter struct {
 }
 
 func (c *expiryCheck) classify(k *keyHistory) finalState {
-	return finalstate.Classify(expiryAdapter{realTimeAdapter{k, FinalState{RecoveryTime: c.recovery}}, c}, k.finalRounds)
+	register := realTimeAdapter{k, FinalState{RecoveryTime: c.recovery}}
+	return finalstate.Classify(expiryAdapter{register, c}, k.finalRounds)
 }
 
 // HasPartialWrite counts all writes, because a replica may show an earlier one after an expiry.
