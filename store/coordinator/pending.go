@@ -46,6 +46,11 @@ func (r *pendingRequests) remove(req replicaRequest) {
 
 func (r *pendingRequests) hasAny() bool { return len(r.list) > 0 }
 
+// hasOwner reports whether a request to an owner is pending.
+func (r *pendingRequests) hasOwner() bool {
+	return slices.ContainsFunc(r.list, func(open pendingRequest) bool { return open.hintFor() == "" })
+}
+
 // findByNode returns the first pending request to a node.
 func (r *pendingRequests) findByNode(n store.NodeID) (replicaRequest, bool) {
 	for _, open := range r.list {

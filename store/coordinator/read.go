@@ -82,8 +82,8 @@ type readRequest struct {
 	merged       version.Set       // the result: the merge of successes at the last call of mergeResponses
 	repair       readRepair
 
-	fencedOwner         store.NodeID // an owner that withholds data, if any has answered so
-	intactOwnerAnswered bool
+	fencedOwner        store.NodeID // an owner that withholds data, if any has answered so
+	intactOwnerAnswers int
 }
 
 func newReadRequest(
@@ -166,12 +166,7 @@ func (r *readRequest) handleResponse(resp replicaResponse) {
 		return
 	}
 
-	if isOwner := resp.hintFor() == ""; isOwner && resp.err == nil {
-		r.intactOwnerAnswered = true
-	} else if isOwner && isFencedError(resp.err) {
-		r.fencedOwner = resp.node
-	}
-
+	r.noteOwnerResponse(resp)
 	if resp = r.markLastResort(resp); resp.err == nil {
 		r.lowerFloor(resp.pruned)
 		resp.uncountedNotFound = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts

@@ -1,10 +1,7 @@
 package coordinator
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"slices"
 
 	"cartwheel/store"
 	"cartwheel/store/storage"
@@ -28,31 +25,3 @@ func (r *readRequest) markLastResort(resp replicaResponse) replicaResponse {
 	return resp
 }
 
-// isFencedError reports whether a replica's answer to a read says that it withholds data.
-func isFencedError(err error) bool {
-	if refill, ok := errors.AsType[*storage.RefillError](err); ok {
-		return !refill.Stale
-	}
-	return errors.Is(err, store.ErrReadOnly) || errors.Is(err, store.ErrWrongRing)
-}
-
-// awaitAbsenceConfirmed fails if the read has found nothing, but fenced data may have the key. It
-// first waits for the outstanding answers, also if last resorts have counted toward a basic quorum.
-func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
-	mayBeFenced := func() bool { return r.fencedOwner != "" && !r.intactOwnerAnswered && r.merged.IsZero() }
-	isPremature := r.options.NotFound == store.NotFoundBasicQuorum &&
-		slices.ContainsFunc(r.successes, func(resp replicaResponse) bool { return resp.lastResort })
-
-	for (isPremature || mayBeFenced()) && r.pending.hasAny() {
-		if r.awaitEvent(caller.Done()) == callerGone {
-			return r.interruptedError(caller)
-		}
-		r.mergeResponses()
-	}
-
-	if mayBeFenced() {
-		return fmt.Errorf("found nothing, but the fenced data of %s may have the key: %w",
-			r.fencedOwner, r.report.quorumError(0))
-	}
-	return nil
-}

@@ -58,7 +58,8 @@ var (
 	writesReachOwners = invariant{"writes-reach-owners", invariantkind.SkippedStep}
 	// Hints do not wait while their owner answers.
 	hintsAreDelivered = invariant{"hints-are-delivered", invariantkind.SkippedStep}
-	// A read asks the nodes that may have what it needs.
+	// A read asks the nodes that may have what it needs, and hears the owners before it returns no
+	// value.
 	readsAskOwners = invariant{"reads-ask-owners", invariantkind.SkippedStep}
 	// A read repairs stale owners, as its options specify.
 	readsRepair = invariant{"reads-repair", invariantkind.SkippedStep}

@@ -35,6 +35,7 @@ func (ps *processState) checkStableLayoutRead(v *servedCall, m *storepb.Meta) {
 		}
 	}
 
+	ps.checkAbsenceIsConfirmed(v, m, owners)
 	if r.repair == store.RepairBlocking && behind >= int(m.GetNeed()) && ps.newestLayout == 1 && !ps.anyDiskDamaged {
 		ps.recordViolation(readsRepair, "%v with blocking repair left %d owners behind", r, behind)
 	}
@@ -44,6 +45,30 @@ func (ps *processState) checkStableLayoutRead(v *servedCall, m *storepb.Meta) {
 				ps.checkReadRepair(v, m, o, result.Vector)
 			}
 		})
+	}
+}
+
+// checkAbsenceIsConfirmed verifies that a read which returns no value has heard from R owners, or
+// from all owners that answer. Fallback nodes know nothing of most keys.
+func (ps *processState) checkAbsenceIsConfirmed(v *servedCall, m *storepb.Meta, owners []store.NodeID) {
+	isValue := func(s *storepb.Version) bool { return !s.GetTombstone() }
+	if slices.ContainsFunc(v.answer.(*storepb.GetReply).GetVersions(), isValue) {
+		return
+	}
+
+	unheard := slices.DeleteFunc(slices.Clone(owners), func(o store.NodeID) bool {
+		return slices.ContainsFunc(m.GetReplies(), func(a *storepb.Reply) bool {
+			return a.GetNode() == string(o) && a.GetState() < storepb.Reply_FAILED
+		})
+	})
+	if len(owners)-len(unheard) >= int(m.GetNeed()) {
+		return
+	}
+
+	for _, o := range unheard {
+		if o != ps.ID && ps.isPeerResponsive(o, v.began) {
+			ps.recordViolation(readsAskOwners, "%v returned no value before the owner %s had answered", v.request, o)
+		}
 	}
 }
 
