@@ -2,9 +2,8 @@ package harness
 
 import (
 	"context"
+	"encoding/json/jsontext"
 	"fmt"
-
-	"github.com/go-json-experiment/json/jsontext"
 )
 
 // Perform executes one operation and returns its completion. Every [Client] supports gets, puts and

@@ -15,7 +15,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       # "make lint" can install its tools only as root
       - run: sudo apt-get update
       - run: sudo apt-get install -y --no-install-recommends protobuf-compiler shellcheck flake8 mypy

@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make ${{ matrix.suite }} CLUSTER=docker TIME=2m SEED=${{ github.run_number }}${{ matrix.seed }}
       - uses: actions/upload-artifact@v7
         if: always()
@@ -41,7 +41,7 @@ jobs:
           fetch-depth: 0 # upgrades start from earlier releases
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make test-stores CLUSTER=docker STORES=${{ matrix.stores }} TIME=2m SEED=${{ github.run_number }}${{ matrix.seed }}
       - uses: actions/upload-artifact@v7
         if: always()
@@ -60,7 +60,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make build
       - if: matrix.store != 'garage'
         run: bin/cartwheel test --target ${{ matrix.store }} --nemesis partition,kill
@@ -82,7 +82,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: sudo apt-get update
       - run: sudo apt-get install -y --no-install-recommends protobuf-compiler shellcheck flake8 mypy
       - run: .ci/run full
@@ -102,7 +102,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make build
       - run: bin/cartwheel findings ${{ matrix.stores }} --count 5 >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
@@ -121,7 +121,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make -s bench-search STORES=${{ matrix.stores }} SEED=${{ github.run_number }}0000 >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
         if: failure()
@@ -141,7 +141,7 @@ jobs:
           fetch-depth: 0 # bench-check builds the last release
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make ${{ matrix.job }}
       - uses: actions/upload-artifact@v7
         if: always()
@@ -158,7 +158,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make -s bench-release >>"$GITHUB_STEP_SUMMARY"
   kubernetes:
     runs-on: ubuntu-24.04 # has kind and kubectl
@@ -171,7 +171,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: |
           kind create cluster --wait 5m --config - <<END
           apiVersion: kind.x-k8s.io/v1alpha4
@@ -192,7 +192,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make build
       - run: bin/cartwheel hunt --seeds 1000 --first ${{ github.run_number }}0000 --folder results/hunt --summary "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
@@ -211,7 +211,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make build
       - run: bin/cartwheel sim --seeds 5000 --first ${{ github.run_number }}0000 --keep-going --allow-unknown --nemesis ${{ matrix.nemesis }}
       - uses: actions/upload-artifact@v7

@@ -15,7 +15,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: 1.26.x
+          go-version: 1.27.x
       - run: make nightly SEED=${{ github.run_number }}
       - uses: actions/upload-artifact@v7
         if: failure() || cancelled()

@@ -1,11 +1,10 @@
 package generator
 
 import (
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 )

@@ -2,12 +2,11 @@ package history
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 )

@@ -1,6 +1,6 @@
 module example.com/mystore
 
-go 1.26
+go 1.27.0
 
 require cartwheel v0.0.0
 

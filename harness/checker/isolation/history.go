@@ -2,14 +2,13 @@ package isolation
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"

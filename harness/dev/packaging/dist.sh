@@ -30,7 +30,7 @@ for platform; do
 	go run ./harness/dev/packaging/archive "$work/$name" "$name" >"$dist/$name.tar.gz"
 	if [ "$system" = linux ]; then
 		# nfpm is not a tool in go.mod, because it has more dependencies than cartwheel itself.
-		(cd "$work/$name" && MACHINE=$MACHINE go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.46.3 \
+		(cd "$work/$name" && MACHINE=$MACHINE go run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.1 \
 			package --config "$root/harness/dev/packaging/nfpm.yaml" --target "$dist/$name.deb")
 	fi
 	rm -r "${work:?}/$name"

@@ -3,11 +3,10 @@ package edn
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"regexp"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/txn"

@@ -3,12 +3,11 @@ package edn
 import (
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json/jsontext"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/txn"
