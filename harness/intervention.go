@@ -19,7 +19,8 @@ type Intervention struct {
 	Down    []NodeID  `json:"down,omitempty"`    // stopped nodes that start only when the fault is healed
 	Full    []NodeID  `json:"full,omitempty"`    // nodes whose disks are full until the fault is healed
 	Abort   bool      `json:"abort,omitempty"`   // the join of the Spare is aborted at once
-	// the answer to fenced nodes when the fault is healed: [KeepData], [DiscardData], or none
+	// the answer to fenced and unconfirmed nodes when the fault is healed: [KeepData], [DiscardData],
+	// or none
 	Answer string `json:"answer,omitempty"`
 }
 
@@ -34,10 +35,9 @@ type Condition string
 
 // The conditions of nodes, the worst first.
 const (
-	// The node serves nothing: it has to restart because its disk is outdated, or it does not know
-	// the members.
+	// The node serves nothing: it is fenced, it has to restart, or it does not know the members.
 	NotServing Condition = "not-serving"
-	Fenced     Condition = "fenced"    // it serves, but without the data of its outdated disk
+	Fenced     Condition = "fenced"    // it serves without its outdated disk; only in runs of 36a2983
 	Refilling  Condition = "refilling" // it serves, but has yet to copy data from other owners
 )
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
@@ -38,7 +39,8 @@ type Disk struct {
 	tolerated    []string // see [toleratedDiskLosses]
 	faultSerializer
 	registryHolder
-	layout harness.Layout // set by Check
+	layout harness.Layout         // set by Check
+	store  optional.FenceOperator // nil: the target has none
 }
 
 // targetMinorityOrOne selects a minority of the nodes, but at least one.
@@ -113,6 +115,9 @@ func withDiskFault(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *ha
 func withFixedDiskFault(d harness.DiskFault) func(*rand.Rand, *harness.Fault) {
 	return withDiskFault(func(*rand.Rand) harness.DiskFault { return d })
 }
+
+// SetTarget lets the faults answer a node that is fenced because they have given it an old disk.
+func (d *Disk) SetTarget(t harness.Target) { d.store, _ = t.(optional.FenceOperator) }
 
 // Name returns "disk", followed by the selected fault names, if any.
 func (d *Disk) Name() string { return diskFaults.flagValue(d.Names) }
@@ -262,10 +267,10 @@ func (d *Disk) Heal(
 	defer d.endFault()
 
 	if f.Name == harness.DiskDisaster {
-		return d.recoverInIsolation(ctx, pr, c, f)
+		return errors.Join(d.recoverInIsolation(ctx, pr, c, f), d.answerOldDisks(ctx, pr, c, f))
 	}
 	if isPermanentDamage(f) {
-		return d.endPermanentDamageFault(ctx, pr, c, f)
+		return errors.Join(d.endPermanentDamageFault(ctx, pr, c, f), d.answerOldDisks(ctx, pr, c, f))
 	}
 	if f.Disk.HarmsFile() {
 		return d.healDamage(ctx, pr, c, f)

@@ -107,6 +107,22 @@ func (d *Disk) endPermanentDamageFault(
 	return errors.Join(errs...)
 }
 
+// answerOldDisks does what an operator has to do after nodes have got old disks. A node that is
+// fenced only later waits for the next such fault, or for the end of the run.
+func (d *Disk) answerOldDisks(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
+	if d.store == nil || !f.Disk.ReplacesData() {
+		return nil
+	}
+
+	return d.registry().withoutLock(ctx, func() error {
+		ctxtime.Sleep(ctx, firstLookAfter)
+		for _, n := range f.Nodes {
+			e.answerFencedNode(ctx, c, d.store, n, "")
+		}
+		return nil
+	})
+}
+
 // recordIdleDisks records if none of the nodes keeps its data where the fault has changed files.
 func (e evidenceRecorder) recordIdleDisks(ctx context.Context, c harness.Cluster, nodes []harness.NodeID) {
 	watcher, ok := c.(optional.WriteWatcher)

@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -228,20 +227,26 @@ func (in activeIntervention) retryAndAnswer(ctx context.Context, step func() err
 	return err
 }
 
-// answerFencedNodes ignores errors, because a node that has got no answer keeps asking.
+// answerFencedNodes answers the fenced nodes, and restarts those that have discarded their data.
 func (in activeIntervention) answerFencedNodes(ctx context.Context) {
-	answer := cmp.Or(in.Answer, harness.DiscardData)
 	for _, n := range slices.Concat(in.cluster.Nodes(), in.cluster.Spares()) {
-		asked, err := in.store.AnswerFencedNode(ctx, in.cluster, n, answer)
-		if errors.Is(err, optional.ErrMustRestart) &&
-			errors.Join(terminate(ctx, in.cluster, n), in.cluster.Restart(ctx, n)) == nil {
-			asked, err = in.store.AnswerFencedNode(ctx, in.cluster, n, answer)
-		}
-
-		if asked && err == nil {
-			in.addProbe(phaseAfter, fmt.Sprintf("%s was fenced, and was told to %s its data", n, answer), true, true)
+		if in.answerFencedNode(ctx, in.cluster, in.store, n, in.Answer) == harness.DiscardData {
+			_ = errors.Join(terminate(ctx, in.cluster, n), in.cluster.Restart(ctx, n)) // it would do so by itself
 		}
 	}
+}
+
+// answerFencedNode returns the answer that a node has got, or "". It ignores errors, because a node
+// that has got no answer keeps waiting for one.
+func (e evidenceRecorder) answerFencedNode(
+	ctx context.Context, c harness.Cluster, store optional.FenceOperator, n harness.NodeID, answer string,
+) string {
+	given, err := store.AnswerFencedNode(ctx, c, n, answer)
+	if given == "" || err != nil {
+		return ""
+	}
+	e.addProbe(phaseAfter, fmt.Sprintf("%s was fenced, and was told to %s its data", n, given), true, true)
+	return given
 }
 
 func (in activeIntervention) expectAlive(ctx context.Context, when string, n harness.NodeID, want bool) {

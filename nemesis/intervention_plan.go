@@ -39,6 +39,8 @@ type interventionPlanner struct {
 	// For the same times: the number of the last backup whose history of layouts each disk continues.
 	continues []map[harness.NodeID]int
 	abandoned map[int]bool // the backups whose history no disk has continued
+	// The nodes that have got a backup and no answer since. They may be fenced, and then do not gossip.
+	mayBeFenced []harness.NodeID
 }
 
 // planInterventions plans interventions without gaps between them. Each run has only some types of
@@ -89,8 +91,9 @@ func endWithCalm(faults []harness.Fault, end, span time.Duration) []harness.Faul
 // add appends an intervention, unless it could make all nodes forget the members.
 func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, length time.Duration) {
 	now := p.uninformed[len(p.uninformed)-1]
-	uninformed := slices.Concat(now, in.Wipe)
+	uninformed, mayBeFenced := slices.Concat(now, in.Wipe), without(p.mayBeFenced, in.Wipe)
 	for _, r := range in.Restore {
+		mayBeFenced = append(mayBeFenced, r.Node)
 		if slices.Contains(p.uninformed[max(len(p.uninformed)-1-r.Age, 0)], r.From) {
 			uninformed = append(uninformed, r.Node)
 		}
@@ -100,13 +103,19 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 	if len(informed) == 0 {
 		return
 	}
-	if len(without(informed, in.Down)) > 0 { // gossip reaches all nodes that can store it
-		uninformed = without(uninformed, without(p.nodes, slices.Concat(in.Down, in.Full)))
+
+	gossiping := without(p.nodes, slices.Concat(in.Down, in.Full, mayBeFenced))
+	if len(without(informed, slices.Concat(in.Down, mayBeFenced))) > 0 {
+		uninformed = without(uninformed, gossiping)
 	}
 	p.uninformed = append(p.uninformed, uninformed)
-	p.trackHistories(in)
+	p.trackHistories(in, gossiping)
 
 	in.Answer = []string{harness.KeepData, harness.DiscardData, ""}[p.IntN(3)]
+	if p.mayBeFenced = mayBeFenced; in.Answer != "" {
+		p.mayBeFenced = without(mayBeFenced, without(p.nodes, in.Down))
+	}
+
 	f.Kind, f.Name, f.Intervention, f.Start, f.Stop = OperatorKind, harness.TaskIntervention, &in, p.at, p.at+length
 	if len(f.Nodes) > 0 && p.IntN(2) == 0 {
 		f.Signal = "TERM"
@@ -116,7 +125,7 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 
 // trackHistories notes which backups an intervention abandons, by replacing the last disks that
 // continue them. The store's manual forbids restoring those.
-func (p *interventionPlanner) trackHistories(in harness.Intervention) {
+func (p *interventionPlanner) trackHistories(in harness.Intervention, gossiping []harness.NodeID) {
 	last := len(p.continues) - 1
 	next := maps.Clone(p.continues[last])
 	for _, n := range in.Wipe {
@@ -132,15 +141,15 @@ func (p *interventionPlanner) trackHistories(in harness.Intervention) {
 		p.abandoned[backup] = true
 	}
 
-	// The running nodes share the newest history among them. It goes on only if all members take part.
-	running, newest := without(p.nodes, slices.Concat(in.Down, in.Full)), 0
-	for _, n := range running {
+	// Gossip spreads the newest history. It goes on only if all members take part.
+	newest := 0
+	for _, n := range gossiping {
 		newest = max(newest, next[n])
 	}
-	if len(running) == len(p.nodes) {
+	if len(gossiping) == len(p.nodes) {
 		newest = last + 1
 	}
-	for _, n := range running {
+	for _, n := range gossiping {
 		next[n] = newest
 	}
 	p.continues = append(p.continues, next)

@@ -2,7 +2,6 @@ package optional
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"cartwheel/harness"
@@ -35,16 +34,12 @@ type DiskReporter interface {
 	ReportDisks(context.Context, harness.Cluster) ([]byte, error)
 }
 
-// ErrMustRestart means that a node has stopped serving, and waits to be restarted.
-var ErrMustRestart = errors.New("the node must restart")
-
-// A FenceOperator is a target whose nodes hold back the data of a disk that may have deleted
-// values.
+// A FenceOperator is a target whose nodes serve nothing while their disk may have deleted values.
 type FenceOperator interface {
 	// ConditionOf returns how a node is impaired, or "". A node that has started within the given
 	// time counts as not serving.
 	ConditionOf(context.Context, harness.Cluster, harness.NodeID, time.Duration) (harness.Condition, error)
-	// AnswerFencedNode tells a node to keep or to discard its data, if it is fenced. The error is
-	// [ErrMustRestart] if only a new process can act on that.
-	AnswerFencedNode(ctx context.Context, c harness.Cluster, n harness.NodeID, answer string) (asked bool, err error)
+	// AnswerFencedNode tells a node to keep or to discard its data, if it waits for that. An empty
+	// answer means the one that the store's manual advises. It returns the answer given, or "".
+	AnswerFencedNode(ctx context.Context, c harness.Cluster, n harness.NodeID, answer string) (given string, err error)
 }

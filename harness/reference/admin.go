@@ -170,14 +170,14 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 // came, and the sender after it left. The second answer of the receiver shows it.
 //
 // If the store collects tombstones, every node must then search for them a few more times. The
-// audit reports tombstones that are left after that. Fenced data that waits for an operator is
-// discarded.
+// audit reports tombstones that are left after that. Nodes that wait for an operator get their
+// answer.
 func (t *Target) PendingWork(ctx context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	var looks string
 	for range 2 {
 		all, reason, err := fetchAllStatuses(ctx, c)
 		if err == nil {
-			err = t.discardWaitingData(ctx, c, all)
+			err = t.answerWaitingNodes(ctx, c, all)
 		}
 		if err != nil {
 			return "", err

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -21,10 +22,8 @@ func (t *Target) ConditionOf(
 	switch {
 	case err != nil:
 		return "", err
-	case mustRestart(st), st.Uptime < within, len(st.Peers) < len(c.Nodes())-1:
+	case mustRestart(st), awaitsDecision(st), st.Uptime < within, len(st.Peers) < len(c.Nodes())-1:
 		return harness.NotServing, nil
-	case st.Fenced:
-		return harness.Fenced, nil
 	case st.Damage != "":
 		return harness.Refilling, nil
 	}
@@ -33,18 +32,34 @@ func (t *Target) ConditionOf(
 
 // mustRestart reports whether a node has stopped because it cannot use its data. A full disk alone
 // is no damage.
-func mustRestart(st client.Status) bool { return st.Fault != "" && st.Damage != "" }
+func mustRestart(st client.Status) bool {
+	return st.Fault != "" && st.Damage != "" && !awaitsDecision(st)
+}
 
-// AnswerFencedNode tells a node to keep or to discard its fenced data, if it has any.
+func awaitsDecision(st client.Status) bool { return st.Fenced || st.Unconfirmed }
+
+// confirmationWait is how long the operator waits for the other members to confirm a backup.
+const confirmationWait = 10 * time.Second
+
+// defaultAnswer returns what the manual advises for a node, or "" if there is nothing to decide yet.
+func defaultAnswer(st client.Status) string {
+	switch {
+	case st.Fenced:
+		return harness.DiscardData
+	case st.Unconfirmed && st.Uptime > confirmationWait:
+		return harness.KeepData
+	}
+	return ""
+}
+
+// AnswerFencedNode tells a node to keep or to discard its data, if it waits for that.
 func (t *Target) AnswerFencedNode(
 	ctx context.Context, c harness.Cluster, n harness.NodeID, answer string,
-) (asked bool, err error) {
+) (given string, err error) {
 	st, err := fetchStatus(ctx, c, n)
-	switch {
-	case err == nil && mustRestart(st):
-		return false, optional.ErrMustRestart
-	case err != nil || !st.Fenced:
-		return false, err
+	answer = cmp.Or(answer, defaultAnswer(st))
+	if err != nil || !awaitsDecision(st) || answer == "" {
+		return "", err
 	}
 
 	command := (*client.Admin).DiscardFencedData
@@ -60,25 +75,21 @@ func (t *Target) AnswerFencedNode(
 	_, err = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (struct{}, error) {
 		return struct{}{}, command(a, ctx)
 	})
-	if errors.Is(err, store.ErrInvalid) { // the node has just decided by itself, which excuses nothing
-		return false, nil
+	if errors.Is(err, store.ErrInvalid) { // another member has just confirmed its disk
+		return "", nil
 	}
 
 	recordAnswer()
-	return true, err
+	return answer, err
 }
 
-// fencedUptimeMax is how long a node may take to discard its fenced data by itself.
-const fencedUptimeMax = 10 * time.Second
-
-// discardWaitingData does what an operator has to do at the end of a run: it discards the fenced
-// data that nodes cannot discard by themselves.
-func (t *Target) discardWaitingData(
+// answerWaitingNodes does what an operator has to do at the end of a run.
+func (t *Target) answerWaitingNodes(
 	ctx context.Context, c harness.Cluster, all map[harness.NodeID]client.Status,
 ) error {
 	for _, n := range allMachines(c) {
-		if st := all[n]; st.Fenced && st.Fault == "" && st.Uptime > fencedUptimeMax {
-			if _, err := t.AnswerFencedNode(ctx, c, n, harness.DiscardData); err != nil {
+		if defaultAnswer(all[n]) != "" {
+			if _, err := t.AnswerFencedNode(ctx, c, n, ""); err != nil {
 				return err
 			}
 		}

@@ -29,7 +29,7 @@ func (t *Target) checkJoinUsesLatestAddress(ctx context.Context, c harness.Clust
 	defer func() { err = errors.Join(err, closer()) }()
 
 	const id, last = "moved", "moved:2"
-	peer := storepb.NewPeerClient(transport.WithProtocolHeaders(conn, transport.CurrentProtocol, ""))
+	peer := storepb.NewPeerClient(transport.WithProtocolHeaders(conn, transport.CurrentProtocol, "", 0))
 	for _, address := range []string{"moved:1", last} {
 		_, err := peer.Gossip(ctx, &storepb.GossipRequest{From: &storepb.Member{Id: id, Address: address}})
 		if err = rpc.Decode(err); asRotator(c) != nil {

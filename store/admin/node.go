@@ -40,9 +40,12 @@ type Status struct {
 	DamagedDirs []string
 	// Quarantined has the first 100 keys whose records are damaged and not restored yet, sorted.
 	Quarantined []store.Key
-	// Fenced means that DamagedDirs have data that has missed a sweep. The node's refill waits
-	// until all other members are intact, or until an operator keeps or discards that data.
+	// Fenced means that the node's disk has missed a sweep, or belongs to another history. The node
+	// serves nothing until an operator keeps or discards its data. Fault has the cause.
 	Fenced bool
+	// Unconfirmed means that the node has started from a backup, or at a new address. It serves
+	// nothing until an intact member confirms its disk, or an operator keeps or discards its data.
+	Unconfirmed bool
 }
 
 // PeerStatus is a node's view of another node.

@@ -95,10 +95,7 @@ func (a *Admin) Status(ctx context.Context) (Status, error) {
 // are left.
 func (a *Admin) Drain(ctx context.Context, undo bool) (Drain, error) {
 	reply, err := callAdmin(ctx, a, "drain", storepb.AdminClient.Drain, &storepb.DrainRequest{Undo: undo})
-	if e, failed := errors.AsType[*Error](err); failed {
-		e.definite = store.Definite(e.Err)
-	}
-	return rpc.DrainOf(reply), err
+	return rpc.DrainOf(reply), errorOfChange(err)
 }
 
 // Ring returns the layout that the node uses.
@@ -128,6 +125,15 @@ func callAdmin[Request, Reply any](
 		return nil, &Error{Op: op, Err: rpc.Decode(err), definite: true}
 	}
 	return reply, nil
+}
+
+// errorOfChange completes an error of callAdmin for a method that changes the node. That may have
+// happened unless the node has refused.
+func errorOfChange(err error) error {
+	if e, failed := errors.AsType[*Error](err); failed {
+		e.definite = store.Definite(e.Err)
+	}
+	return err
 }
 
 // IsUnreachable reports whether a call failed because no node answered, rather than with an error

@@ -20,15 +20,15 @@ func (a *Admin) AcceptLoss(ctx context.Context, key store.Key) (bool, error) {
 	return changed > 0, err
 }
 
-// KeepFencedData makes a node with Status.Fenced merge all its damaged directories into its data.
-// Values that were deleted may return. It fails with store.ErrInvalid if no data is fenced.
+// KeepFencedData makes a node with Status.Fenced or Status.Unconfirmed serve its data. Values that
+// were deleted may return. It fails with store.ErrInvalid if no data is fenced.
 func (a *Admin) KeepFencedData(ctx context.Context) error {
 	_, _, err := a.restore(ctx, "keep fenced data", &storepb.RestoreRequest{KeepFenced: new(true)})
 	return err
 }
 
-// DiscardFencedData makes a node with Status.Fenced continue without that data. Writes that only it
-// had are lost. It fails with store.ErrInvalid if no data is fenced.
+// DiscardFencedData makes such a node restart without its data. Writes that only it had are lost.
+// It fails with store.ErrInvalid if no data is fenced.
 func (a *Admin) DiscardFencedData(ctx context.Context) error {
 	_, _, err := a.restore(ctx, "discard fenced data", &storepb.RestoreRequest{KeepFenced: new(false)})
 	return err

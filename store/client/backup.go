@@ -14,7 +14,7 @@ import (
 // timeout.
 func (a *Admin) Backup(ctx context.Context, name string) (dir string, sizeBytes int64, err error) {
 	reply, err := callAdmin(ctx, a, "backup", storepb.AdminClient.Backup, &storepb.BackupRequest{Name: name})
-	return reply.GetDir(), int64(reply.GetBytes()), err
+	return reply.GetDir(), int64(reply.GetBytes()), errorOfChange(err)
 }
 
 // An Archive describes a file with one node's records of a partition.
@@ -26,7 +26,7 @@ type Archive = admin.Archive
 func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (Archive, error) {
 	r := &storepb.BackupRequest{Name: name, Partition: new(uint32(p))}
 	reply, err := callAdmin(ctx, a, "archive", storepb.AdminClient.Backup, r)
-	return rpc.ArchiveOf(reply), err
+	return rpc.ArchiveOf(reply), errorOfChange(err)
 }
 
 // Restore makes the node merge such a file into its records. Newer data stays. It returns the
@@ -39,5 +39,5 @@ func (a *Admin) Restore(ctx context.Context, name string, p ring.Partition) (key
 // restore calls the method Restore. op names the operation in errors.
 func (a *Admin) restore(ctx context.Context, op string, r *storepb.RestoreRequest) (keys, changed int, err error) {
 	reply, err := callAdmin(ctx, a, op, storepb.AdminClient.Restore, r)
-	return int(reply.GetKeys()), int(reply.GetChanged()), err
+	return int(reply.GetKeys()), int(reply.GetChanged()), errorOfChange(err)
 }

@@ -42,7 +42,7 @@ func (a *Admin) Members(ctx context.Context) (Members, error) {
 func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (Plan, error) {
 	r := &storepb.StageRequest{Wishes: rpc.WishesToProto(wishes)}
 	reply, err := callAdmin(ctx, a, "stage", storepb.AdminClient.Stage, r)
-	return rpc.PlanOf(reply), err
+	return rpc.PlanOf(reply), errorOfChange(err)
 }
 
 // Plan returns a preview of the plan on the node.
@@ -56,14 +56,14 @@ func (a *Admin) Plan(ctx context.Context) (Plan, error) {
 // still have succeeded: check Members before you try again.
 func (a *Admin) Commit(ctx context.Context, number uint64) (transition.Stamp, error) {
 	reply, err := callAdmin(ctx, a, "commit", storepb.AdminClient.Commit, &storepb.CommitRequest{Number: number})
-	return transition.Stamp{Number: reply.GetNumber(), ID: reply.GetId()}, err
+	return transition.Stamp{Number: reply.GetNumber(), ID: reply.GetId()}, errorOfChange(err)
 }
 
 // Abort deletes the plan on the node and returns 0. If there is none, it aborts the pending change
 // by a new version with that number, and returns the number.
 func (a *Admin) Abort(ctx context.Context, number uint64) (back uint64, err error) {
 	reply, err := callAdmin(ctx, a, "abort", storepb.AdminClient.Abort, &storepb.AbortRequest{Number: number})
-	return reply.GetNumber(), err
+	return reply.GetNumber(), errorOfChange(err)
 }
 
 // Transfers returns what the node copies, hands over and deletes because the layout changes.

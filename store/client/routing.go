@@ -236,6 +236,7 @@ func (c *Client) runWithTimeout(ctx context.Context, f func(context.Context) err
 // Layout maps keys to the nodes that serve them.
 type Layout struct {
 	Members    []store.Member
+	Leaving    []store.Member   // nodes that a pending change removes; they may still have data
 	Replicas   int              // N: the first N nodes of each preference list are owners
 	Partitions [][]store.NodeID // preference lists, by partition
 	Digest     uint64           // layouts with equal digests place every key alike
@@ -265,6 +266,9 @@ func layoutFromProto(r *storepb.RingReply) Layout {
 	l := Layout{Replicas: int(r.GetReplicas()), Digest: r.GetDigest()}
 	for _, m := range r.GetMembers() {
 		l.Members = append(l.Members, rpc.MemberOf(m))
+	}
+	for _, m := range r.GetLeaving() {
+		l.Leaving = append(l.Leaving, rpc.MemberOf(m))
 	}
 
 	for _, p := range r.GetPartitions() {

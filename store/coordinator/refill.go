@@ -24,4 +24,3 @@ func (r *readRequest) markLastResort(resp replicaResponse) replicaResponse {
 	}
 	return resp
 }
-

@@ -191,7 +191,6 @@ func (r *writeRequest) storeLocally(ctx context.Context, w store.Write, past ver
 		TTL:           w.Options.TTL,
 		LastWriteWins: c.opts.Buckets.Of(w.Key).LastWriteWins,
 		Buffered:      own.buffered,
-		SingleAck:     r.report.need == 1,
 		OnResult:      func(state version.Set) { r.replicate(own.replicaRequest, state) },
 	})
 

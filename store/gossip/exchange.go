@@ -58,7 +58,7 @@ func (g *Gossip) Receive(ctx context.Context, m Message) (Message, error) {
 func (g *Gossip) newMessage(withHistory bool) Message {
 	m := Message{From: g.opts.Self}
 	b, digest := g.opts.Keeper.Encoded()
-	if m.Digest = digest; withHistory && g.opts.Keeper.Now().Joined() {
+	if m.Digest = digest; withHistory && b != nil && g.opts.Keeper.Now().Joined() {
 		m.History = b
 		g.told.Add(1)
 	}
@@ -67,6 +67,9 @@ func (g *Gossip) newMessage(withHistory bool) Message {
 
 // mergeHistory merges the history in a message, unless the sender was removed.
 func (g *Gossip) mergeHistory(ctx context.Context, m Message) error {
+	if _, digest := g.opts.Keeper.Encoded(); m.Digest == digest {
+		g.logForeignCluster(m.From.ID, nil)
+	}
 	if len(m.History) == 0 || g.opts.Keeper.Now().Fenced(m.From.ID) {
 		return nil
 	}
@@ -79,7 +82,7 @@ func (g *Gossip) mergeHistory(ctx context.Context, m Message) error {
 		return fmt.Errorf("gossip of %s: %w: %w", m.From.ID, store.ErrInvalid, err)
 	}
 
-	_, err = g.opts.Keeper.Merge(ctx, theirs)
+	_, err = g.opts.Keeper.Merge(ctx, m.From, theirs)
 	g.logForeignCluster(m.From.ID, err)
 	if err != nil {
 		return fmt.Errorf("gossip of %s: %w", m.From.ID, err)

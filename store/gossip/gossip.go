@@ -26,8 +26,8 @@ type Keeper interface {
 	Now() transition.History
 	// Encoded returns the encoded history and its digest.
 	Encoded() (b []byte, digest uint64)
-	// Merge merges another history and returns when the result is on disk.
-	Merge(ctx context.Context, other transition.History) (transition.History, error)
+	// Merge merges the history of another node and returns when the result is on disk.
+	Merge(ctx context.Context, from store.Member, other transition.History) (transition.History, error)
 }
 
 // Peers sends messages to other nodes.

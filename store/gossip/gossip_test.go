@@ -38,7 +38,7 @@ func (k *fakeKeeper) Encoded() ([]byte, uint64) {
 	return b, binary.BigEndian.Uint64(sum[:])
 }
 
-func (k *fakeKeeper) Merge(_ context.Context, other transition.History) (transition.History, error) {
+func (k *fakeKeeper) Merge(_ context.Context, _ store.Member, other transition.History) (transition.History, error) {
 	return k.change(func(h transition.History) (transition.History, error) {
 		return transition.Merge(h, other)
 	})

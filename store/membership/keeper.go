@@ -31,6 +31,8 @@ type Keeper struct {
 	guard     Guard
 	// lock for changes; a semaphore, because no mutex may be held during a disk write
 	changeLock *semaphore.Weighted
+	// what other nodes have told this one while its disk is fenced; guarded by changeLock
+	heard transition.History
 
 	mu      sync.Mutex // guards the fields below; never held during a wait
 	encoded []byte     // encoded history, as on disk
@@ -79,7 +81,12 @@ func (k *Keeper) Placement() *placement.Placement { return k.placement }
 func (k *Keeper) Now() transition.History { return k.placement.Now() }
 
 // Encoded returns the encoded history, which is on disk, and its digest. Do not change the bytes.
+// It returns neither while the disk is fenced, because its history could mislead other nodes.
 func (k *Keeper) Encoded() (b []byte, digest uint64) {
+	if k.guard.Disk != nil && k.guard.Disk.Fenced() != nil {
+		return nil, 0
+	}
+
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.encoded, k.digest
@@ -110,7 +117,7 @@ func (k *Keeper) Change(
 	}
 
 	b := h.Encode()
-	if old, _ := k.Encoded(); bytes.Equal(b, old) {
+	if bytes.Equal(b, k.encoded) { // only holders of changeLock change it
 		return was, nil
 	}
 	if err := k.disk.KeepHistory(ctx, b); err != nil {

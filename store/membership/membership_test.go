@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 )
@@ -109,7 +110,7 @@ func TestChangeIsPublishedOnlyAfterItIsOnDisk(t *testing.T) {
 	}
 
 	writes := d.writes
-	if _, err := k.Merge(t.Context(), initialHistory(t)); err != nil || d.writes != writes {
+	if _, err := k.Merge(t.Context(), store.Member{}, initialHistory(t)); err != nil || d.writes != writes {
 		t.Errorf("nothing is new and it was written, %v", err)
 	}
 }
@@ -400,18 +401,14 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 		}
 	}
 
-	guarded := func(h transition.History) *Keeper {
-		k := open(t, &fakeDisk{}, h)
-		k.Watch(Guard{Self: "n1", HasData: func() bool { return true }, Fence: func(error) {}})
-		return k
-	}
-
 	for _, known := range plans {
 		both, err := transition.Merge(sweep, known)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := guarded(both).Merge(t.Context(), sweep); err != nil {
+		k := open(t, &fakeDisk{}, both)
+		watch(k, true)
+		if _, err := k.Merge(t.Context(), store.Member{}, sweep); err != nil {
 			t.Errorf("a plan stands: %v", err)
 		}
 	}
@@ -428,9 +425,16 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 	}
 
 	for zone, known := range plans { // z0 won over all the other plans
-		if _, err := guarded(known).Merge(t.Context(), behind.Acked("n1", behind.Newest())); !errors.Is(err,
-			transition.ErrOutdated) {
-			t.Errorf("a disk that knows of the plan %s, behind which a sweep was noted, is let in: %v", zone, err)
+		for agreeing := range 3 {
+			k := open(t, &fakeDisk{}, known)
+			disk := watch(k, true, slices.Repeat([]trust.PeerDisk{{LayoutID: behind.Stamp().ID}}, agreeing)...)
+			_, err := k.Merge(t.Context(), store.Member{}, behind.Acked("n1", behind.Newest()))
+
+			// A history that does not merge fences a disk only if a majority continues it.
+			if want := zone == "z0" || agreeing == 2; err == nil || (disk.fence != nil) != want {
+				t.Errorf("plan %s, %d members agree: got %v and the fence %v; want an error, and fenced %t",
+					zone, agreeing, err, disk.fence, want)
+			}
 		}
 	}
 }
@@ -465,13 +469,10 @@ func TestRolledBackDiskIsFenced(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			k := open(t, &fakeDisk{}, past)
-			var fence error
-			k.Watch(Guard{Self: "n1", HasData: func() bool {
-				return tt.holds
-			}, Fence: func(err error) { fence = err }})
-			_, err := k.Merge(t.Context(), tt.other)
-			if got := errors.Is(err, transition.ErrOutdated); got != tt.fenced || (fence != nil) != tt.fenced {
-				t.Errorf("got %v, fence %v, want fenced %t", err, fence, tt.fenced)
+			disk := watch(k, tt.holds)
+			_, err := k.Merge(t.Context(), store.Member{}, tt.other)
+			if got := errors.Is(err, transition.ErrOutdated); got != tt.fenced || (disk.fence != nil) != tt.fenced {
+				t.Errorf("got %v, fence %v, want fenced %t", err, disk.fence, tt.fenced)
 			}
 			if tt.fenced && k.Now().Newest().Number != 1 {
 				t.Error("it has learned of the others nevertheless")
@@ -498,11 +499,35 @@ func TestSweepOfAnotherClusterFencesNoNode(t *testing.T) {
 	}
 
 	k := open(t, &fakeDisk{}, initialHistory(t))
-	k.Watch(Guard{
-		Self: "n1", HasData: func() bool { return true },
-		Fence: func(err error) { t.Errorf("fenced: %v", err) },
-	})
-	if _, err := k.Merge(t.Context(), foreign); !errors.Is(err, transition.ErrForked) {
-		t.Errorf("got %v, want ErrForked", err)
+	disk := watch(k, true)
+	if _, err := k.Merge(t.Context(), store.Member{}, foreign); !errors.Is(err, transition.ErrForked) || disk.fence != nil {
+		t.Errorf("got %v and the fence %v, want ErrForked and none", err, disk.fence)
 	}
+}
+
+// A fenceableDisk records its fence.
+type fenceableDisk struct {
+	GuardedDisk
+	hasData bool
+	fence   error
+}
+
+func (d *fenceableDisk) HoldsEarlierWrites() bool        { return d.hasData }
+func (d *fenceableDisk) RefuseEarlierWrites(func() bool) {}
+func (d *fenceableDisk) Refill(context.Context) error    { return nil }
+func (d *fenceableDisk) Fenced() error                   { return d.fence }
+
+func (d *fenceableDisk) Fence(_ context.Context, cause error) error {
+	d.fence = cause
+	return nil
+}
+
+// watch guards the disk of n1. Its peers give these answers about their disks.
+func watch(k *Keeper, hasData bool, peers ...trust.PeerDisk) *fenceableDisk {
+	disk := &fenceableDisk{hasData: hasData}
+	k.Watch(Guard{
+		Self: store.Member{ID: "n1"}, Disk: disk,
+		Ask: func(context.Context, ...store.Member) []trust.PeerDisk { return peers },
+	})
+	return disk
 }

@@ -26,9 +26,6 @@ func (n *Node) quarantinedKeys() (keys []store.Key) {
 // Salvage merges the readable records of a damaged directory into the node's records. Transfers
 // then hand over those of partitions that the node does not own.
 func (i nodeInspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
-	if fenced, _ := i.n.disk.Fenced(); fenced {
-		return 0, 0, fmt.Errorf("%s has fenced data, so use keep-data: %w", i.n.config.ID, store.ErrInvalid)
-	}
 	return i.n.disk.Salvage(ctx, dir)
 }
 

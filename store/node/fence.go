@@ -2,11 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"cartwheel/store"
 	"cartwheel/store/internal/trust"
+	"cartwheel/store/membership"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/transport"
 )
@@ -14,85 +17,69 @@ import (
 // stepsPerLayoutChange is the number of steps that every member takes in a sweep or other change.
 const stepsPerLayoutChange = 3
 
-// diskState is what the node tells other nodes about its disk.
-func (n *Node) diskState() (s transport.DiskState) {
+// admitDisk decides at the start whether a disk with the history h has to wait for a confirmation.
+// It refuses a copy that was started among other nodes, because it would call its original cluster.
+func (n *Node) admitDisk(ctx context.Context, h transition.History) error {
+	c := n.config
+	if moved := membership.CheckAddress(h, n.members.self); moved != nil {
+		if !slices.ContainsFunc(h.Members(), func(m store.Member) bool {
+			return slices.Contains(c.Members, m) || slices.Contains(c.Seeds, m.Address)
+		}) {
+			return fmt.Errorf("%w; the settings have no address of the disk's cluster: correct them, or start a "+
+				"copy of that cluster in an empty directory, with --restore DIR --new-cluster NAME", moved)
+		}
+		return n.disk.Fence(ctx, fmt.Errorf("%w, and %w", trust.ErrUnconfirmed, moved))
+	}
+
+	hasPeers := slices.ContainsFunc(h.Members(), func(m store.Member) bool { return m.ID != c.ID })
+	if !hasPeers && errors.Is(n.disk.Fenced(), trust.ErrUnconfirmed) { // nobody could confirm it
+		return n.disk.Unfence(ctx)
+	}
+	return nil
+}
+
+// describeDisk returns what the node tells other nodes about its disk.
+func (n *Node) describeDisk() (d trust.PeerDisk) {
+	stamp := n.placement.Now().Stamp()
+	d.LayoutID = stamp.ID
 	if n.disk.Damage() == "" && n.disk.Stats().SetAside == 0 {
-		s.IntactAt = n.placement.Now().Stamp().Number
+		d.IntactAt = stamp.Number
 	}
 
 	// A write is collected only after its coordinator has taken part in a later sweep.
 	if n.disk.HasNewNumber() && n.members.driver.Stats().Steps < stepsPerLayoutChange {
-		s.NewNumber, _ = n.disk.DiskNumbers(n.config.ID) // unlike Identity, it never waits for the disk
+		d.NewNumber, _ = n.disk.DiskNumbers(n.config.ID) // unlike Identity, it never waits for the disk
 	}
-	return s
+	return d
 }
 
-// askForDiskState returns the zero state if the member does not answer.
-func (n *Node) askForDiskState(ctx context.Context, m store.Member) transport.DiskState {
-	ctx, cancel := context.WithTimeout(ctx, n.config.ReplicaTimeout/2) // gossip may wait for this
+// askAboutDisks asks other nodes, and returns the answers.
+func (n *Node) askAboutDisks(ctx context.Context, nodes ...store.Member) []trust.PeerDisk {
+	ctx, cancel := context.WithTimeout(ctx, n.config.ReplicaTimeout/2) // gossip waits for this
 	defer cancel()
-	return transport.AskForDiskState(ctx, n.connToAddress(m), n.placement, m.ID)
-}
 
-// askForDiskStates asks all other members.
-func (n *Node) askForDiskStates(ctx context.Context, h transition.History) []transport.DiskState {
 	var asked sync.WaitGroup
-	states := make([]transport.DiskState, len(h.Members()))
-	for i, m := range h.Members() {
+	disks := make([]trust.PeerDisk, len(nodes))
+	for i, m := range nodes {
 		if m.ID != n.config.ID {
-			asked.Go(func() { states[i] = n.askForDiskState(ctx, m) })
+			asked.Go(func() { disks[i], _ = transport.AskAboutDisk(ctx, n.connToAddress(m), m.ID) })
 		}
 	}
 	asked.Wait()
-	return states
+	return slices.DeleteFunc(disks, func(d trust.PeerDisk) bool { return d == trust.PeerDisk{} })
 }
 
-// learnNewDisks finds the members whose writes are too new to have been collected.
-func (n *Node) learnNewDisks(ctx context.Context, h transition.History) {
-	for _, s := range n.askForDiskStates(ctx, h) {
-		n.disk.NoteNewDisk(s.NewNumber) // no version has the number 0
-	}
-}
-
-// discardFencedDataIfSafe returns nil if the node has no fenced data, or no longer.
-func (n *Node) discardFencedDataIfSafe(ctx context.Context) error {
-	fenced, soleCopies := n.disk.Fenced()
-	if !fenced {
-		return nil
-	}
-
-	h := n.placement.Now()
-	var notIntact []store.NodeID
-	for i, s := range n.askForDiskStates(ctx, h) {
-		if id := h.Members()[i].ID; id != n.config.ID && s.IntactAt < h.Newest().Number {
-			notIntact = append(notIntact, id)
-		}
-	}
-
-	if trust.DecideFencing(trust.Data{
-		MissedSweep: true, EarlierWrites: true, SoleCopies: soleCopies, OthersIntact: len(notIntact) == 0,
-	}) != trust.Discard {
-		return fmt.Errorf("the fenced data may have the only copy of some writes, see 'cartwheelctl status' "+
-			"(members not known to be intact: %v, writes acknowledged alone: %t)", notIntact, soleCopies)
-	}
-	return n.unfence(ctx, false, "node")
-}
-
-// Unfence keeps or discards the node's fenced data.
+// Unfence keeps or discards the node's fenced data. It does not stop halfway when ctx ends.
 func (i nodeInspector) Unfence(ctx context.Context, keep bool) error {
-	defer i.n.members.transfers.Changed()
-	return i.n.unfence(ctx, keep, "operator")
-}
-
-func (n *Node) unfence(ctx context.Context, keep bool, by string) error {
-	if err := n.disk.Unfence(ctx, keep); err != nil {
+	decide := i.n.members.keeper.DiscardData
+	if keep {
+		decide = i.n.members.keeper.KeepData
+	}
+	if err := decide(context.WithoutCancel(ctx)); err != nil {
 		return err
 	}
 
-	if keep {
-		n.log.Warn("kept the fenced data", "by", by)
-	} else {
-		n.log.Warn("discarded the fenced data", "by", by)
-	}
+	i.n.log.Warn("an operator has decided about the fenced data", "kept", keep)
+	i.n.members.transfers.Changed()
 	return nil
 }

@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -34,13 +33,10 @@ func (c *cluster) collect(key store.Key) {
 	c.waitUntilSettled()
 }
 
-// restartOnceOutdated does what the daemon does when nodes find that they have missed a sweep.
-func (c *cluster) restartOnceOutdated(nodes ...store.NodeID) {
+func (c *cluster) waitUntilFenced(nodes ...store.NodeID) {
 	c.t.Helper()
 	for _, id := range nodes {
-		c.waitFor(string(id)+" to stop serving", func() bool { return c.status(id).Fault != "" })
-		c.crash(id)
-		c.start(id)
+		c.waitFor(string(id)+" to be fenced", func() bool { return c.status(id).Fenced })
 	}
 }
 
@@ -60,18 +56,29 @@ func (c *cluster) wantFenced(nodes ...store.NodeID) {
 	}
 }
 
-// unfence keeps or discards the fenced data of nodes.
-func (c *cluster) unfence(decide func(*client.Admin, context.Context) error, nodes ...store.NodeID) {
+// keepData keeps the data of fenced nodes.
+func (c *cluster) keepData(nodes ...store.NodeID) {
 	c.t.Helper()
 	for _, id := range nodes {
-		if err := decide(c.admin(id), c.t.Context()); err != nil {
+		if err := c.admin(id).KeepFencedData(c.t.Context()); err != nil {
 			c.t.Fatal(err)
 		}
 	}
-	c.waitUntilSettled()
 }
 
-func TestOldBackupIsDiscardedIfAllOthersAreIntact(t *testing.T) {
+// discardData discards the data of fenced nodes, and restarts them as the daemon does.
+func (c *cluster) discardData(nodes ...store.NodeID) {
+	c.t.Helper()
+	for _, id := range nodes {
+		if err := c.admin(id).DiscardFencedData(c.t.Context()); err != nil {
+			c.t.Fatal(err)
+		}
+		c.crash(id)
+		c.start(id)
+	}
+}
+
+func TestOldBackupStaysOutLikeANodeThatIsDown(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
 		c.put("n1", "secret", "old", toAllThree)
 		c.put("n1", "cart", "milk", toAllThree)
@@ -79,25 +86,22 @@ func TestOldBackupIsDiscardedIfAllOthersAreIntact(t *testing.T) {
 		c.collect("secret")
 
 		c.crash("n2")
-		c.crash("n3")
 		c.disks["n2"] = restoredDisk(t, earlier)
 		c.start("n2")
-		c.restartOnceOutdated("n2")
+		c.waitUntilFenced("n2")
 		c.wantFenced("n2")
 
-		// Two of three nodes run, so a cart can be created.
-		for _, through := range three[:2] {
-			key := store.Key("new at " + through)
-			c.wantRead(through, key, store.ReadOptions{})
-			c.put(through, key, "eggs", store.WriteOptions{})
-			c.wantRead(through, "cart", store.ReadOptions{}, "milk")
-			c.wantRead(through, "secret", store.ReadOptions{})
-			c.wantNoQuorum(through, "cart", strictRead)
+		if _, err := c.client("n2").Get(t.Context(), "secret", store.ReadOptions{}); !errors.Is(err, store.ErrDown) {
+			t.Errorf("get through the fenced node: got %v, want ErrDown", err)
 		}
+		c.put("n1", "new", "eggs", strictWrite)
+		c.wantRead("n1", "cart", store.ReadOptions{}, "milk")
+		c.wantRead("n1", "secret", store.ReadOptions{})
 
-		c.start("n3")
+		c.discardData("n2")
 		c.waitUntilSettled()
 		c.wantRead("n2", "secret", store.ReadOptions{R: 3, Mode: store.Strict})
+		c.wantRead("n2", "new", store.ReadOptions{R: 3, Mode: store.Strict}, "eggs")
 		if err := c.admin("n2").KeepFencedData(t.Context()); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("keep data that is discarded: got %v, want ErrInvalid", err)
 		}
@@ -125,24 +129,23 @@ func TestBackupsWithTheOnlyCopyWaitForTheOperator(t *testing.T) {
 					c.disks[id] = backups[id]
 					c.start(id)
 				}
-				c.waitFor("the owners to stop serving", func() bool {
-					return !slices.ContainsFunc(owners, func(id store.NodeID) bool { return c.status(id).Fault == "" })
-				})
+				c.waitUntilFenced(owners...)
 				time.Sleep(5 * time.Second)
 				c.wantNoQuorum(list[3], key, store.ReadOptions{})
 
-				c.restartOnceOutdated(owners...)
 				c.wantFenced(owners...)
-				for _, through := range five {
+				for _, through := range list[3:] {
 					c.wantNoQuorum(through, key, store.ReadOptions{})
 					c.wantNoQuorum(through, key, strictRead)
 				}
 
 				if keep {
-					c.unfence((*client.Admin).KeepFencedData, owners...)
+					c.keepData(owners...)
+					c.waitUntilSettled()
 					c.wantRead(list[3], key, strictRead, "milk")
 				} else {
-					c.unfence((*client.Admin).DiscardFencedData, owners...)
+					c.discardData(owners...)
+					c.waitUntilSettled()
 					c.wantRead(list[3], key, strictRead)
 				}
 			})
@@ -150,7 +153,7 @@ func TestBackupsWithTheOnlyCopyWaitForTheOperator(t *testing.T) {
 	}
 }
 
-// n1 and n3 have no copy. They must not end their refills from the empty database of n2.
+// n1 and n3 have no copy. They must not end their refills without the data of n2.
 func TestFencedDataDelaysTheRefillOfOtherOwners(t *testing.T) {
 	withConfiguredCluster(t, enableCollection, func(t *testing.T, c *cluster) {
 		key, list := c.keyLedBy("n1")
@@ -164,7 +167,7 @@ func TestFencedDataDelaysTheRefillOfOtherOwners(t *testing.T) {
 		}
 		c.disks[list[0]], c.disks[list[1]], c.disks[list[2]] = nil, earlier, nil
 		c.start(list[1])
-		c.restartOnceOutdated(list[1])
+		c.waitUntilFenced(list[1])
 		c.start(list[0])
 		c.start(list[2])
 
@@ -172,11 +175,8 @@ func TestFencedDataDelaysTheRefillOfOtherOwners(t *testing.T) {
 		c.wantNoQuorum(list[3], key, strictRead)
 		c.wantNoQuorum(list[3], key, store.ReadOptions{})
 
-		if _, _, err := c.admin(list[1]).Salvage(t.Context(), "data.damaged"); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("salvage: got %v, want a refusal", err)
-		}
-
-		c.unfence((*client.Admin).KeepFencedData, list[1])
+		c.keepData(list[1])
+		c.waitUntilSettled()
 		c.wantRead(list[3], key, strictRead, "milk")
 	})
 }
@@ -196,9 +196,10 @@ func TestWriteThatAnOldDiskAcknowledgedAloneIsNotDiscarded(t *testing.T) {
 		c.start("n2")
 
 		c.net.partition()
-		c.restartOnceOutdated("n2")
+		c.waitUntilFenced("n2")
 		c.wantFenced("n2")
-		c.unfence((*client.Admin).KeepFencedData, "n2")
+		c.keepData("n2")
+		c.waitUntilSettled()
 		c.wantRead("n1", "cart", strictRead, "milk")
 	})
 }
@@ -217,7 +218,8 @@ func TestJoiningCopyBringsNoDeletedValuesBack(t *testing.T) {
 		c.start("n4")
 		c.waitFor("n4 to ask for a role", func() bool { return c.isWaitingToJoin("n1", "n4") })
 		c.commitChange("n1", client.Wish{Kind: client.WishJoin, Node: "n4"})
-		c.restartOnceOutdated("n4")
+		c.waitUntilFenced("n4")
+		c.discardData("n4")
 		c.waitForMembers(five[:4]...)
 		c.waitUntilSettled()
 

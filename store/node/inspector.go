@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 
@@ -10,6 +11,7 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/admission"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/reap"
 	"cartwheel/store/repair"
 	"cartwheel/store/ring"
@@ -142,7 +144,10 @@ func (i nodeInspector) Status(context.Context) (admin.Status, error) {
 
 	st.Damage, _ = n.describeDamage()
 	st.DamagedDirs = n.disk.DamagedDirs()
-	st.Fenced, _ = n.disk.Fenced()
+	if fence := n.disk.Fenced(); fence != nil {
+		st.Unconfirmed = errors.Is(fence, trust.ErrUnconfirmed)
+		st.Fault, st.Fenced = fence.Error(), !st.Unconfirmed && !errors.Is(fence, trust.ErrDiscarded)
+	}
 	st.Quarantined = n.quarantinedKeys()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
 

@@ -9,6 +9,7 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/admission"
 	"cartwheel/store/gossip"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/membership"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/transfer"
@@ -49,11 +50,11 @@ func (n *Node) openMembership() error {
 	}
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
-	keeper.Watch(membership.Guard{
-		Self: n.config.ID, HasData: n.disk.HoldsEarlierWrites, Refuse: n.disk.RefuseEarlierWrites,
-		AskMembers: n.learnNewDisks, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence, Refill: n.disk.Refill,
-	})
 	n.members.self, _ = n.config.selfMember()
+	keeper.Watch(membership.Guard{Self: n.members.self, Disk: n.disk, Ask: n.askAboutDisks})
+	if err := n.admitDisk(context.Background(), h); err != nil {
+		return err
+	}
 
 	// Start gossip now, because the parts that start next may call startGossipWith.
 	n.gossip, err = gossip.Start(gossip.Options{
@@ -93,7 +94,6 @@ func (n *Node) startMembership() (err error) {
 		BatchBytes:    c.BatchBytes,
 		Admit:         n.admission.Of(admission.Transfer),
 		ConfirmLayout: n.confirmLayout,
-		BeforeRefill:  n.discardFencedDataIfSafe,
 		BeginFetch:    n.placement.Join,
 		Logger:        c.Logger,
 	}); err != nil {
@@ -118,6 +118,10 @@ func (n *Node) startMembership() (err error) {
 		n.gossip.Changed()
 		m.transfers.Changed()
 	})
+
+	if n.disk.Fenced() != nil { // ask several members at once for a confirmation
+		n.gossip.Changed()
+	}
 	return nil
 }
 
@@ -140,7 +144,7 @@ func (n *Node) confirmLayout(ctx context.Context) error {
 
 	for _, m := range n.placement.Now().Members() {
 		if missing() > 0 && !heard[m.ID] && n.detector.Readable(m.ID) {
-			isIntact := n.askForDiskState(ctx, m).IntactAt > 0
+			isIntact := slices.ContainsFunc(n.askAboutDisks(ctx, m), func(d trust.PeerDisk) bool { return d.IntactAt > 0 })
 			heard[m.ID] = n.gossip.Exchange(ctx, m) == nil
 			hasHeardIntact = hasHeardIntact || isIntact && heard[m.ID]
 		}

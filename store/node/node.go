@@ -113,7 +113,7 @@ func (n *Node) start() error {
 	n.peers = transport.NewPeers(transport.PeersOptions{
 		Self:           c.ID,
 		Placement:      n.placement,
-		Dial:           n.connToMember,
+		Dial:           n.connUnlessFenced,
 		Detector:       n.detector,
 		Disks:          diskWitness{n},
 		Silence:        &n.silence,
@@ -225,24 +225,25 @@ func (n *Node) start() error {
 	}
 
 	n.server = transport.NewServer(transport.Services{
-		Self:        c.ID,
-		Placement:   n.placement,
-		Coordinator: n.coordinator,
-		Local:       own,
-		Inspector:   nodeInspector{n},
-		Gossip:      n.gossip,
-		Membership:  membershipAdmin{n},
-		BatchBytes:  c.BatchBytes,
-		Reaper:      n.reaper,
-		Disks:       diskWitness{n},
-		DiskState:   n.diskState,
-		Behind:      n.startGossipWith,
-		Arrived:     n.admission.Arrived,
-		Wall:        c.Clock.Now,
-		Protocol:    c.Protocol,
-		Now:         c.Now,
-		Logger:      c.Logger,
-		Process:     c.Process,
+		Self:           c.ID,
+		Placement:      n.placement,
+		Coordinator:    n.coordinator,
+		Local:          own,
+		Inspector:      nodeInspector{n},
+		Gossip:         n.gossip,
+		Membership:     membershipAdmin{n},
+		BatchBytes:     c.BatchBytes,
+		Reaper:         n.reaper,
+		Disks:          diskWitness{n},
+		DescribeDisk:   n.describeDisk,
+		CheckNotFenced: n.disk.CheckNotFenced,
+		Behind:         n.startGossipWith,
+		Arrived:        n.admission.Arrived,
+		Wall:           c.Clock.Now,
+		Protocol:       c.Protocol,
+		Now:            c.Now,
+		Logger:         c.Logger,
+		Process:        c.Process,
 	})
 	return nil
 }
@@ -250,17 +251,26 @@ func (n *Node) start() error {
 // connToMember returns the connection to a member at its current address, or nil if it is not a
 // member.
 func (n *Node) connToMember(to store.NodeID) Connection {
-	m, ok := n.placement.Now().Member(to)
+	h := n.placement.Now()
+	m, ok := h.Member(to)
 	if !ok {
 		return nil
 	}
-	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, to)
+	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, to, h.Cluster())
+}
+
+// connUnlessFenced is connToMember for calls that carry data, which a fenced node does not make.
+func (n *Node) connUnlessFenced(to store.NodeID) Connection {
+	if n.disk.Fenced() != nil {
+		return nil
+	}
+	return n.connToMember(to)
 }
 
 // connToAddress returns the connection to an address, whichever node is there, or nil if there is
 // none.
 func (n *Node) connToAddress(m store.Member) Connection {
-	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, "")
+	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, "", 0)
 }
 
 // onLayoutChange is called with each new history of layouts.

@@ -139,6 +139,9 @@ func TestRefillingNodeIsLastResort(t *testing.T) {
 
 		c.disks["n2"] = restoredDisk(t, earlier)
 		c.start("n2")
+		for c.status("n2").Unconfirmed {
+			time.Sleep(time.Millisecond)
+		}
 		c.wantRead("n2", "cart", store.ReadOptions{R: 1}, "milk")
 	})
 }
@@ -236,7 +239,7 @@ func TestFullOwnersDoNotHideWritesOfFallbackNodes(t *testing.T) {
 	}
 }
 
-// An empty node copies a deleted value from a restored one, before either meets the intact owner.
+// An empty node copies a deleted value from a snapshot, before either meets the intact owner.
 func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
 		c.put("n1", "secret", "old", toAllThree)
@@ -247,7 +250,7 @@ func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 			c.crash(id)
 		}
 
-		c.disks["n1"], c.disks["n2"] = nil, restoredDisk(t, earlier)
+		c.disks["n1"], c.disks["n2"] = nil, earlier
 		c.start("n1")
 		c.start("n2")
 		time.Sleep(10 * time.Second)
@@ -256,16 +259,9 @@ func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 		}
 
 		c.start("n3")
-		time.Sleep(time.Minute)
-		for _, id := range three[:2] { // the daemon does this by itself
-			c.stop(id)
-			c.start(id)
-			if got, want := c.nodes[id].Layouts().Swept(), c.nodes["n3"].Layouts().Swept(); got != want {
-				t.Errorf("%s starts with sweep %d, want %d", id, got, want)
-			}
-		}
-
-		c.unfence((*client.Admin).DiscardFencedData, three[:2]...)
+		c.waitUntilFenced(three[:2]...)
+		c.discardData(three[:2]...)
+		c.waitUntilSettled()
 		c.wantRead("n3", "secret", store.ReadOptions{R: 3, Mode: store.Strict})
 	})
 }
@@ -405,6 +401,7 @@ func TestRestoredNodesDoNotConfirmEachOthersLayout(t *testing.T) {
 		for _, id := range five[1:] {
 			c.disks[id] = restoredDisk(t, backups[id])
 			c.start(id)
+			c.keepData(id)
 		}
 		time.Sleep(time.Minute)
 

@@ -35,6 +35,7 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		ClockOffsetNanos: optionalNanos(st.ClockKnown, st.ClockOffset),
 		DamagedDirs:      st.DamagedDirs,
 		Fenced:           st.Fenced,
+		Unconfirmed:      st.Unconfirmed,
 	}
 
 	for _, key := range st.Quarantined {
@@ -84,6 +85,7 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 		ClockKnown:  r != nil && r.ClockOffsetNanos != nil,
 		DamagedDirs: r.GetDamagedDirs(),
 		Fenced:      r.GetFenced(),
+		Unconfirmed: r.GetUnconfirmed(),
 	}
 
 	for _, key := range r.GetQuarantined() {

@@ -38,8 +38,8 @@ func (r *Replica) Backup(ctx context.Context, name string) (b admin.Backup, err 
 		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, store.ErrInvalid)
 	}
-	if err := r.CheckSource(); err != nil {
-		return b, fmt.Errorf("backup %q would be incomplete: %w", name, err)
+	if err := r.CheckNotFenced(); err != nil {
+		return b, fmt.Errorf("backup %q: %w", name, err)
 	}
 	if err := r.gate.enter(ctx); err != nil {
 		return b, err
@@ -111,58 +111,6 @@ func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err 
 
 	// After a write error the disk lacks newer files, so the copy is not a backup.
 	return errors.Join(k.db.Checkpoint(dir, append(opts, pebble.WithFlushedWAL())...), k.fatalError())
-}
-
-// RestoreBackup copies a backup to a directory that has no data yet. The node that opens it gets a
-// new node number: the old number has been used for events that the backup does not know, and an
-// event number that is used twice loses writes. The node lacks all writes since the backup until
-// the other owners have refilled it.
-func RestoreBackup(fs vfs.FS, from, to string) error {
-	if _, err := fs.Stat(path.Join(to, "data")); err == nil {
-		return fmt.Errorf("restore %s to %s: the directory has data already: %w", from, to, store.ErrInvalid)
-	}
-	if _, err := fs.Stat(path.Join(from, "data")); err != nil {
-		return fmt.Errorf("restore %s: it holds no backup: %w", from, err)
-	}
-
-	// The data is renamed into place last, so that an interrupted restore can be repeated.
-	partial := path.Join(to, "restoring")
-
-	// Notes of damage are about the former databases, and must not set the restored ones aside.
-	err := errors.Join(fs.RemoveAll(partial), fs.RemoveAll(path.Join(to, damageNotesFile)))
-
-	// Hints that are left without their data may be the only copies of their writes.
-	if _, statErr := fs.Stat(path.Join(to, "hints")); err == nil && statErr == nil {
-		err = fs.Rename(path.Join(to, "hints"), newDamagedDirPath(fs, to, "hints"))
-	}
-	if err != nil {
-		return fmt.Errorf("restore %s: %w", from, err)
-	}
-
-	for _, db := range []struct{ from, to string }{
-		{"hints", path.Join(to, "hints")},
-		{"data", partial},
-	} {
-		if err := copyDir(fs, path.Join(from, db.from), db.to); err != nil {
-			return fmt.Errorf("restore %s: %w", from, err)
-		}
-	}
-
-	kv, err := OpenPebble(PebbleOptions{FS: fs, Dir: partial})
-	if err != nil {
-		return fmt.Errorf("restore %s: %w", from, err)
-	}
-
-	var b Batch
-	b.Set(restoredFromBackupKey, nil)
-	b.Delete(cleanShutdownKey)
-	if err := errors.Join(kv.Apply(&b, true), kv.Close()); err != nil {
-		return fmt.Errorf("restore %s: %w", from, err)
-	}
-	if err := fs.Rename(partial, path.Join(to, "data")); err != nil {
-		return fmt.Errorf("restore %s: %w", from, err)
-	}
-	return errors.Join(syncDir(fs, to), syncDir(fs, fs.PathDir(to)))
 }
 
 func copyDir(fs vfs.FS, from, to string) error {

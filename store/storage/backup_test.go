@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -225,17 +224,5 @@ func TestBackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 	fs.between = nil
 	if _, err := r.Backup(ctx, "never"); err != nil {
 		t.Errorf("and then: %v", err)
-	}
-}
-
-func TestBackupIsRefusedIfItWouldOmitFencedData(t *testing.T) {
-	d := newDisk("a")
-	r := d.open(t)
-	mustPut(t, r, "k", "", 1, nil)
-	r.Fence(errors.New("rolled back"))
-	closeReplica(t, r)
-
-	if _, err := d.open(t).Backup(t.Context(), "partial"); err == nil || !strings.Contains(err.Error(), "fenced data") {
-		t.Errorf("got %v, want a refusal because of the fenced data", err)
 	}
 }

@@ -30,12 +30,12 @@ const (
 	// Format 2 adds a flag and a list of damaged directories that release 7997d1e may delete. Both
 	// are now written empty, and skipped when read.
 	damageFormat = 2
-	// Format 3 is read as format 2. Format 4 is format 2 with fenced data, and its flag says that
-	// the data may have sole copies.
+	// Format 3 is read as format 2. So is format 4, in which the damaged directories are fenced; see
+	// [Replica.migrateFencedDirs].
 	damageFormatFenced = 4
 )
 
-// damageNotes list the damaged tables and the lost partitions, and say whether data is fenced.
+// damageNotes list the damaged tables and the lost partitions.
 //
 // The engine finds damaged tables while it reads. They are removed at the next start
 // ([Replica.openAndRepair]), and whatever they held is lost here. The node does not know which
@@ -48,8 +48,8 @@ type damageNotes struct {
 	log      *slog.Logger
 	saveLock *semaphore.Weighted // held while the file is written
 
-	lostCount          atomic.Int32 // number of lost partitions; read without the lock
-	fenced, soleCopies atomic.Bool  // see [Replica.Fenced]
+	lostCount     atomic.Int32 // number of lost partitions; read without the lock
+	hasFencedDirs atomic.Bool  // the notes have format 4
 
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
@@ -91,6 +91,11 @@ func (d *damageNotes) damagedTables(db string) (tables []string) {
 	}
 	slices.Sort(tables)
 	return tables
+}
+
+// hasMarker reports whether the notes have a marker in place of a table of the database.
+func (d *damageNotes) hasMarker(db, marker string) bool {
+	return slices.Contains(d.damagedTables(db), path.Join(db, marker))
 }
 
 // removeTables removes repaired tables from the notes.
@@ -159,14 +164,10 @@ func (d *damageNotes) encode() []byte {
 		}
 	}
 
-	var flag byte
-	if d.fenced.Load() {
+	if d.hasFencedDirs.Load() {
 		b[0] = damageFormatFenced
-		if d.soleCopies.Load() {
-			flag = 1
-		}
 	}
-	b = append(b, flag, 0)
+	b = append(b, 0, 0)
 	b = append(b, strings.Join(slices.Sorted(maps.Keys(d.tables)), "\n")...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
@@ -187,8 +188,7 @@ func (d *damageNotes) decode(b []byte) error {
 		tables = rest
 	}
 
-	d.fenced.Store(b[0] == damageFormatFenced)
-	d.soleCopies.Store(d.fenced.Load() && b[head] != 0)
+	d.hasFencedDirs.Store(b[0] == damageFormatFenced)
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {
 			d.markLost(ring.Partition(p))

@@ -19,7 +19,7 @@ import (
 //	       m/history                                what the node knows of the cluster's layouts
 //	       m/restored                               the data come from a backup and were not opened since
 //	       m/owner                                  name of the node that has used this directory
-//	       m/alone                                  the node has lately acknowledged a write alone
+//	       m/fenced                                 why the node serves nothing; empty if it is unconfirmed
 //	       m/leaves                                 format of the leaves and the list index
 //	       m/tree/<part:2>                          hash tree, kept by a clean shutdown
 //	       d/<part:2><key>                          record
@@ -37,7 +37,7 @@ var (
 	historyKey            = []byte("m/history")
 	restoredFromBackupKey = []byte("m/restored")
 	dirOwnerKey           = []byte("m/owner")
-	soleCopyKey           = []byte("m/alone")
+	fenceKey              = []byte("m/fenced")
 	leafFormatKey         = []byte("m/leaves")
 	syncBarrierKey        = []byte("m/flushed")
 	treePrefix            = []byte("m/tree/")

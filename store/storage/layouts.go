@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"cartwheel/store"
 	"cartwheel/store/ring/transition"
 )
 
@@ -33,12 +32,7 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 
 	var batch Batch
 	batch.Set(historyKey, b)
-	if r.HintsHeld() == 0 { // the node is in contact with others, and has passed its writes on
-		batch.Delete(soleCopyKey)
-	}
-
 	err := r.write(r.data, &batch)
-	r.soleCopyNoted.Store(false)
 	if err == nil {
 		err = replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)
 	}
@@ -46,25 +40,6 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 		return fmt.Errorf("keep the history of layouts: %w", err)
 	}
 	return nil
-}
-
-// KeepHistoryAfterFence stores the history with which a fenced replica starts, once its data is set
-// aside. Do not call it concurrently with KeepHistory.
-func (r *Replica) KeepHistoryAfterFence(ctx context.Context, b []byte) error {
-	if err := r.gate.enter(ctx); err != nil {
-		return err
-	}
-	defer r.gate.leave()
-
-	if r.checkNotFenced() == nil {
-		return fmt.Errorf("keep a history for a replica that is not fenced: %w", store.ErrInvalid)
-	}
-
-	// The old data must never be opened with the new history.
-	if err := r.damage.save(ctx); err != nil {
-		return err
-	}
-	return replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)
 }
 
 // reconcileHistory makes the two copies of the history equal at the start. The engine's copy wins,

@@ -81,7 +81,7 @@ func (r *Replica) scanListIndex(ctx context.Context, want KeyRange) (page KeyPag
 	}
 	defer r.gate.leave()
 
-	if err := r.checkNotFenced(); err != nil {
+	if err := r.CheckNotFenced(); err != nil {
 		return page, nil, err
 	}
 

@@ -104,9 +104,9 @@ func TestPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 		t.Errorf("a lost partition: %+v, %v; want it listed as unreadable", page, err)
 	}
 
-	r.Fence(errors.New("rolled back"))
+	mustFence(t, r)
 	want.Partitions = want.Partitions[:0]
-	if _, err := r.Keys(context.Background(), want); !errors.Is(err, ErrStopped) {
+	if _, err := r.Keys(context.Background(), want); !errors.Is(err, store.ErrReadOnly) {
 		t.Errorf("on a disk that was rolled back: %v", err)
 	}
 	closeReplica(t, r)

@@ -19,31 +19,36 @@ import (
 // repaired.
 const wholeDatabaseMarker = "*"
 
+// discardMarker does the same if an operator has discarded the database.
+const discardMarker = "discard"
+
 // openRepairAttemptsMax limits how often the databases are opened to find and remove damage. Each
 // time removes at least one table, or the database.
 const openRepairAttemptsMax = 100
 
 // openAndRepair opens the databases. It removes damaged tables until everything that the start
 // needs can be read. If that is not enough, it sets a database aside and begins an empty one.
-// Nothing else runs yet, so nobody sees a half-repaired state.
-func (r *Replica) openAndRepair() (err error) {
+// Nothing else runs yet, so nobody sees a half-repaired state. It returns the stored fence.
+func (r *Replica) openAndRepair() (fence, err error) {
 	if r.damage, err = openDamageNotes(r.opts, r.log); err != nil {
-		return err
+		return nil, err
 	}
 
 	if err := r.loadKnownDisks(); err != nil {
-		return err
+		return nil, err
 	}
 
 	seen := map[string]bool{}
 	for range openRepairAttemptsMax {
-		err = r.openAndLoad()
+		if err = r.openAndLoad(); err == nil {
+			fence, err = r.readFence()
+		}
 		found := r.damage.damagedTables("")
 		if err == nil && len(found) == 0 {
-			return nil
+			return fence, nil
 		}
 		if err != nil && !errors.Is(err, store.ErrCorrupt) {
-			return err
+			return nil, err
 		}
 		if len(found) == 0 || slices.ContainsFunc(found, func(t string) bool { return seen[t] }) {
 			r.log.Error("could not repair the database", "err", err)
@@ -54,10 +59,10 @@ func (r *Replica) openAndRepair() (err error) {
 			seen[t] = true
 		}
 		if err := r.closeEngines(); err != nil {
-			return fmt.Errorf("reopen the databases to repair them: %w", err)
+			return nil, fmt.Errorf("reopen the databases to repair them: %w", err)
 		}
 	}
-	return fmt.Errorf("the databases are still damaged after %d attempts to repair them: %w",
+	return nil, fmt.Errorf("the databases are still damaged after %d attempts to repair them: %w",
 		openRepairAttemptsMax, cmp.Or(err, store.ErrCorrupt))
 }
 
@@ -132,7 +137,8 @@ func (r *Replica) closeEngines() error {
 func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 	tables := r.damage.damagedTables(name)
 	// Damaged hints are set aside as a whole. Owners get the writes from the remaining copies.
-	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name, wholeDatabaseMarker))) {
+	if len(tables) > 0 && name == "hints" || r.damage.hasMarker(name, wholeDatabaseMarker) ||
+		r.damage.hasMarker(name, discardMarker) {
 		if err := r.setDatabaseAside(name, nil); err != nil {
 			return nil, err
 		}
@@ -211,9 +217,9 @@ func allPartitions() []ring.Partition {
 	return all
 }
 
-// setDatabaseAside renames the directory of a database that cannot be repaired. If that is the
-// data, the hints are set aside too: nothing shows any more whether they are older than a
-// collection of tombstones.
+// setDatabaseAside renames the directory of a database that cannot be repaired, or was discarded.
+// If that is the data, the hints are set aside too: nothing shows any more whether they are older
+// than a collection of tombstones.
 func (r *Replica) setDatabaseAside(name string, cause error) error {
 	if name == "data" {
 		r.damage.addTable(path.Join("hints", wholeDatabaseMarker))
@@ -224,6 +230,10 @@ func (r *Replica) setDatabaseAside(name string, cause error) error {
 
 	fs := r.opts.FS
 	aside := newDamagedDirPath(fs, r.opts.Dir, name)
+	if r.damage.hasMarker(name, discardMarker) {
+		aside = unusedPath(fs, path.Join(r.opts.Dir, name+".discarded"))
+	}
+
 	err := fs.Rename(path.Join(r.opts.Dir, name), aside)
 	if errors.Is(err, iofs.ErrNotExist) { // an interrupted start has renamed it, or an operator has deleted it
 		err = nil
@@ -233,7 +243,7 @@ func (r *Replica) setDatabaseAside(name string, cause error) error {
 	}
 
 	r.damage.removeTables(r.damage.damagedTables(name))
-	r.log.Error("set aside a damaged database, other owners restore its records",
+	r.log.Error("set aside a database, other owners restore its records",
 		"database", name, "to", aside, "err", cause)
 	return r.damage.save(context.Background())
 }

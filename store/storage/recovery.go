@@ -22,12 +22,15 @@ var damagedDirPattern = regexp.MustCompile(`^(data|hints)\.damaged(\.\d+)?$`)
 
 // newDamagedDirPath returns an unused path in dir for damaged files of the database db.
 func newDamagedDirPath(fs vfs.FS, dir, db string) string {
-	aside := path.Join(dir, db+".damaged")
-	for n := 2; ; n++ {
-		if _, err := fs.Stat(aside); err != nil {
-			return aside
+	return unusedPath(fs, path.Join(dir, db+".damaged"))
+}
+
+// unusedPath returns base, with a number added if it exists.
+func unusedPath(fs vfs.FS, base string) string {
+	for unused, n := base, 2; ; unused, n = fmt.Sprint(base, ".", n), n+1 {
+		if _, err := fs.Stat(unused); err != nil {
+			return unused
 		}
-		aside = path.Join(dir, fmt.Sprint(db, ".damaged.", n))
 	}
 }
 

@@ -11,8 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
@@ -281,9 +279,9 @@ func TestDamageCountsOnlyPartitionsThatExist(t *testing.T) {
 	}
 }
 
-// The notes of a fenced node say that its database must be set aside. By the next start, an operator
+// The notes of a node that has discarded its data say that its database must be set aside. By the next start, an operator
 // has deleted it, and perhaps restored a backup in its place.
-func TestFencedDatabaseIsReplacedByHand(t *testing.T) {
+func TestDiscardedDatabaseIsReplacedByHand(t *testing.T) {
 	for _, restore := range []bool{false, true} {
 		d := newDisk("a")
 		r := d.open(t)
@@ -292,7 +290,9 @@ func TestFencedDatabaseIsReplacedByHand(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.Fence(errors.New("rolled back"))
+		if err := r.Discard(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
 		closeReplica(t, r)
 
 		err = d.fs.RemoveAll("node/data")
@@ -307,25 +307,5 @@ func TestFencedDatabaseIsReplacedByHand(t *testing.T) {
 		if _, refills := errors.AsType[*RefillError](err); refills == restore || got.HasWrite(writeID(1)) != restore {
 			t.Errorf("restore is %t: got %v, %v; want the backup's write, or else a refill", restore, got, err)
 		}
-	}
-}
-
-// The fenced data may be the only copy of a write that was acknowledged from memory.
-func TestFencedReplicaSyncsBufferedWrites(t *testing.T) {
-	d := newDisk("a")
-	r := openReplica(t, d)
-	p := partitionOf("k")
-	if _, err := r.Put(t.Context(), p, "k", "", Write{Value: []byte("v"), Buffered: true}); err != nil {
-		t.Fatal(err)
-	}
-
-	r.Fence(errors.New("rolled back"))
-	if err := r.Flush(t.Context()); err != nil {
-		t.Fatalf("flush: %v, want nil", err)
-	}
-
-	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{})
-	if got := mustGet(t, openReplica(t, d), "k"); len(got.Versions) != 1 {
-		t.Errorf("after a power loss: got %v, want the write", got)
 	}
 }

@@ -50,8 +50,7 @@ type Replica struct {
 	pageKeys   int         // page size when all keys are read
 
 	writeErr       atomic.Pointer[error] // the first write error
-	fenceErr       atomic.Pointer[error] // set by Fence: the disk has missed a sweep
-	soleCopyNoted  atomic.Bool           // see noteSoleCopy
+	fenceErr       atomic.Pointer[error] // the cause of the fence
 	openedWithData bool
 	origins        writeOrigins
 	// the savedCopy of each partitionKey whose write has failed
@@ -75,8 +74,15 @@ func Open(o Options) (*Replica, error) {
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}), origins: writeOrigins{isNew: map[uint64]bool{}},
 	}
-	if err := r.openAndRepair(); err != nil {
+	fence, err := r.openAndRepair()
+	if err == nil && r.damage.hasFencedDirs.Load() {
+		fence, err = r.migrateFencedDirs(context.Background())
+	}
+	if err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
+	}
+	if fence != nil {
+		r.setFence(fence)
 	}
 
 	r.openedWithData = r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0
@@ -225,7 +231,7 @@ func (r *Replica) lockKey(
 	if err := r.gate.enter(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.checkNotFenced(); err != nil {
+	if err := r.CheckNotFenced(); err != nil {
 		r.gate.leave()
 		return nil, fmt.Errorf("storage: %w", err)
 	}
@@ -281,7 +287,7 @@ func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key, with
 		c.own.set = c.own.setWithPruned()
 	}
 	if reads != trust.AllReads {
-		refill := &RefillError{Partition: p, Set: c.merged(), Stale: reads == trust.SloppyReads}
+		refill := &RefillError{Partition: p, Set: c.merged()}
 		return version.Set{}, fmt.Errorf("get %q: %w", key, refill)
 	}
 	return c.merged(), nil

@@ -74,7 +74,7 @@ func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []
 		}
 	}
 
-	if err := errors.Join(r.Healthy(), r.CheckSource(), r.flushAll()); err != nil {
+	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm retired actors of partition %d: %w", p, err)
 	}
 	return agreed, nil

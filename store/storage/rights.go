@@ -70,6 +70,9 @@ func (r *Replica) beginRun() error {
 	}
 
 	var b Batch
+	if err := r.requireConfirmation(e, &b); err != nil {
+		return err
+	}
 	b.Delete(cleanShutdownKey)
 	b.Delete(restoredFromBackupKey)
 	if r.opts.Self != "" {
@@ -82,6 +85,21 @@ func (r *Replica) beginRun() error {
 	r.ids = newCounterIssuer(r.opts, lease, func(l counterLease) error { return r.saveLease(l, new(Batch)) })
 	r.ids.isNumberNew = lease.Node != last.Node
 	return nil
+}
+
+// requireConfirmation adds a fence to a batch if the database is a copy. It needs none if it has one
+// already, or was restored as part of a new cluster.
+func (r *Replica) requireConfirmation(e trust.Evidence, b *Batch) error {
+	if !e.IsCopy() || !r.opts.HasPeers {
+		return nil
+	}
+
+	newCluster, _, restoredErr := r.data.Get(restoredFromBackupKey)
+	fence, fenceErr := r.readFence()
+	if len(newCluster) == 0 && fence == nil {
+		b.Set(fenceKey, nil)
+	}
+	return errors.Join(restoredErr, fenceErr)
 }
 
 // saveLease writes a lease with a batch, and then its copy. In this order, a database that is
@@ -119,10 +137,7 @@ func (r *Replica) Refill(ctx context.Context) error {
 
 // rights returns what the node may do now with a partition that is lost, or with another one.
 func (r *Replica) rights(lost bool) trust.Rights {
-	return trust.Decide(trust.Evidence{
-		Refilling: lost, Outdated: r.fenceErr.Load() != nil, Fenced: r.damage.fenced.Load(),
-		WriteFailed: r.writeErr.Load() != nil,
-	})
+	return trust.Decide(trust.Evidence{Refilling: lost, Fenced: r.Fenced() != nil, WriteFailed: r.writeErr.Load() != nil})
 }
 
 // Healthy returns nil, or the error after which no more writes are accepted.
@@ -133,29 +148,13 @@ func (r *Replica) Healthy() error {
 	return nil
 }
 
-// checkNotFenced returns an error if no record may leave this node.
-func (r *Replica) checkNotFenced() error {
-	if r.rights(false).Reads == trust.NoReads {
-		return r.stoppedError()
-	}
-	return nil
-}
-
-// CheckSource returns an error if a copy of this node's partitions could miss its fenced data.
-func (r *Replica) CheckSource() error {
-	if !r.rights(false).Source {
-		return fmt.Errorf("%s has fenced data: %w", r.opts.Self, store.ErrCorrupt)
-	}
-	return nil
-}
-
-// stoppedError explains why a fence or a write error has stopped the replica.
+// stoppedError explains why a fence or a write error has stopped the replica. It returns nil if the
+// fence has just ended.
 func (r *Replica) stoppedError() error {
-	cause := r.fenceErr.Load()
-	if cause == nil {
-		cause = r.writeErr.Load()
+	if cause := r.writeErr.Load(); cause != nil {
+		return fmt.Errorf("%w: %w", ErrStopped, *cause)
 	}
-	return fmt.Errorf("%w: %w", ErrStopped, *cause)
+	return r.CheckNotFenced()
 }
 
 // inspectIncoming examines a set from another node, which is about to be merged into rec.
@@ -187,8 +186,6 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, 
 type RefillError struct {
 	Partition ring.Partition
 	Set       version.Set
-	// Stale means that Set is all that the node has. Otherwise its fenced data may have more.
-	Stale bool
 }
 
 // Error says that the partition is not restored yet.

@@ -91,7 +91,7 @@ func (r *Replica) Confirm(ctx context.Context, p ring.Partition, leaves []merkle
 		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.hasUnexpiredValue(rec.set)
 	}
 
-	if err := errors.Join(r.Healthy(), r.CheckSource(), r.flushAll()); err != nil {
+	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
 		return nil, err
 	}
 	return equal, nil

@@ -25,8 +25,6 @@ type Write struct {
 	// Buffered lets Put return before the write is on disk. A power failure within
 	// Options.FlushAfter can undo it.
 	Buffered bool
-	// SingleAck means that the write is acknowledged even if no other node stores it.
-	SingleAck bool
 	// OnResult, if set, is called once with the result of Put while Put writes it to disk, so that
 	// the caller can already send it to other nodes. If Put fails afterwards, its error is a
 	// *WriteError. OnResult must not block.
@@ -62,11 +60,6 @@ func (r *Replica) put(
 ) (version.Set, error) {
 	if err := r.Healthy(); err != nil {
 		return version.Set{}, err
-	}
-	if w.SingleAck {
-		if err := r.noteSoleCopy(); err != nil {
-			return version.Set{}, err
-		}
 	}
 
 	held, err := r.loadRecordAndHints(p, key)

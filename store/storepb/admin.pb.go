@@ -467,7 +467,8 @@ type StatusReply struct {
 	ClockOffsetNanos *int64   `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
 	DamagedDirs      []string `protobuf:"bytes,20,rep,name=damaged_dirs,json=damagedDirs,proto3" json:"damaged_dirs,omitempty"` // directories with damaged files that may have the only copy of some writes
 	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                    // the first 100 keys whose records are damaged and not restored yet
-	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                             // damaged_dirs have data that has missed a sweep, and is neither kept nor discarded
+	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                             // it serves nothing until an operator keeps or discards its old data
+	Unconfirmed      bool     `protobuf:"varint,23,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                   // it serves nothing until an intact member or an operator confirms its disk
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -652,6 +653,13 @@ func (x *StatusReply) GetQuarantined() [][]byte {
 func (x *StatusReply) GetFenced() bool {
 	if x != nil {
 		return x.Fenced
+	}
+	return false
+}
+
+func (x *StatusReply) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
 	}
 	return false
 }
@@ -2578,7 +2586,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\xc9\x06\n" +
+	"\rStatusRequest\"\xeb\x06\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2606,7 +2614,8 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x12clock_offset_nanos\x18\x13 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01\x12!\n" +
 	"\fdamaged_dirs\x18\x14 \x03(\tR\vdamagedDirs\x12 \n" +
 	"\vquarantined\x18\x15 \x03(\fR\vquarantined\x12\x16\n" +
-	"\x06fenced\x18\x16 \x01(\bR\x06fenced\x1a;\n" +
+	"\x06fenced\x18\x16 \x01(\bR\x06fenced\x12 \n" +
+	"\vunconfirmed\x18\x17 \x01(\bR\vunconfirmed\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +

@@ -1305,6 +1305,7 @@ type RingReply struct {
 	Replicas      uint32                 `protobuf:"varint,2,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	Partitions    []*PreferenceList      `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"` // by partition number
 	Digest        uint64                 `protobuf:"varint,4,opt,name=digest,proto3" json:"digest,omitempty"`
+	Leaving       []*Member              `protobuf:"bytes,5,rep,name=leaving,proto3" json:"leaving,omitempty"` // nodes that a pending change removes; they may still have data
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1365,6 +1366,13 @@ func (x *RingReply) GetDigest() uint64 {
 		return x.Digest
 	}
 	return 0
+}
+
+func (x *RingReply) GetLeaving() []*Member {
+	if x != nil {
+		return x.Leaving
+	}
+	return nil
 }
 
 type Member struct {
@@ -1674,14 +1682,15 @@ const file_store_storepb_kv_proto_rawDesc = "" +
 	"\acounted\x18\x06 \x01(\tR\acounted\">\n" +
 	"\x0eSessionFailure\x12,\n" +
 	"\x04meta\x18\x01 \x01(\v2\x18.cartwheel.store.v1.MetaR\x04meta\"\r\n" +
-	"\vRingRequest\"\xb9\x01\n" +
+	"\vRingRequest\"\xef\x01\n" +
 	"\tRingReply\x124\n" +
 	"\amembers\x18\x01 \x03(\v2\x1a.cartwheel.store.v1.MemberR\amembers\x12\x1a\n" +
 	"\breplicas\x18\x02 \x01(\rR\breplicas\x12B\n" +
 	"\n" +
 	"partitions\x18\x03 \x03(\v2\".cartwheel.store.v1.PreferenceListR\n" +
 	"partitions\x12\x16\n" +
-	"\x06digest\x18\x04 \x01(\x04R\x06digest\"2\n" +
+	"\x06digest\x18\x04 \x01(\x04R\x06digest\x124\n" +
+	"\aleaving\x18\x05 \x03(\v2\x1a.cartwheel.store.v1.MemberR\aleaving\"2\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"&\n" +
@@ -1787,21 +1796,22 @@ var file_store_storepb_kv_proto_depIdxs = []int32{
 	13, // 15: cartwheel.store.v1.SessionFailure.meta:type_name -> cartwheel.store.v1.Meta
 	19, // 16: cartwheel.store.v1.RingReply.members:type_name -> cartwheel.store.v1.Member
 	20, // 17: cartwheel.store.v1.RingReply.partitions:type_name -> cartwheel.store.v1.PreferenceList
-	7,  // 18: cartwheel.store.v1.KV.Get:input_type -> cartwheel.store.v1.GetRequest
-	10, // 19: cartwheel.store.v1.KV.Put:input_type -> cartwheel.store.v1.PutRequest
-	11, // 20: cartwheel.store.v1.KV.Delete:input_type -> cartwheel.store.v1.DeleteRequest
-	17, // 21: cartwheel.store.v1.KV.Ring:input_type -> cartwheel.store.v1.RingRequest
-	21, // 22: cartwheel.store.v1.Keys.List:input_type -> cartwheel.store.v1.ListRequest
-	8,  // 23: cartwheel.store.v1.KV.Get:output_type -> cartwheel.store.v1.GetReply
-	12, // 24: cartwheel.store.v1.KV.Put:output_type -> cartwheel.store.v1.PutReply
-	12, // 25: cartwheel.store.v1.KV.Delete:output_type -> cartwheel.store.v1.PutReply
-	18, // 26: cartwheel.store.v1.KV.Ring:output_type -> cartwheel.store.v1.RingReply
-	22, // 27: cartwheel.store.v1.Keys.List:output_type -> cartwheel.store.v1.ListReply
-	23, // [23:28] is the sub-list for method output_type
-	18, // [18:23] is the sub-list for method input_type
-	18, // [18:18] is the sub-list for extension type_name
-	18, // [18:18] is the sub-list for extension extendee
-	0,  // [0:18] is the sub-list for field type_name
+	19, // 18: cartwheel.store.v1.RingReply.leaving:type_name -> cartwheel.store.v1.Member
+	7,  // 19: cartwheel.store.v1.KV.Get:input_type -> cartwheel.store.v1.GetRequest
+	10, // 20: cartwheel.store.v1.KV.Put:input_type -> cartwheel.store.v1.PutRequest
+	11, // 21: cartwheel.store.v1.KV.Delete:input_type -> cartwheel.store.v1.DeleteRequest
+	17, // 22: cartwheel.store.v1.KV.Ring:input_type -> cartwheel.store.v1.RingRequest
+	21, // 23: cartwheel.store.v1.Keys.List:input_type -> cartwheel.store.v1.ListRequest
+	8,  // 24: cartwheel.store.v1.KV.Get:output_type -> cartwheel.store.v1.GetReply
+	12, // 25: cartwheel.store.v1.KV.Put:output_type -> cartwheel.store.v1.PutReply
+	12, // 26: cartwheel.store.v1.KV.Delete:output_type -> cartwheel.store.v1.PutReply
+	18, // 27: cartwheel.store.v1.KV.Ring:output_type -> cartwheel.store.v1.RingReply
+	22, // 28: cartwheel.store.v1.Keys.List:output_type -> cartwheel.store.v1.ListReply
+	24, // [24:29] is the sub-list for method output_type
+	19, // [19:24] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_store_storepb_kv_proto_init() }

@@ -380,7 +380,7 @@ func (x *ReplicaGetReply) GetReadOnly() bool {
 type Refill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
-	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"` // the state is all that it has; otherwise its fenced data may have more
+	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"` // true, except from a fenced node of release 36a2983
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1026,13 +1026,15 @@ func (x *PingRequest) GetClock() bool {
 }
 
 type PingReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // id of the node's cluster; 0: it has not joined one
-	Process       uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"`                           // random for each start; tells two processes of one name apart; 0: unknown
-	WallNanos     *int64                 `protobuf:"varint,4,opt,name=wall_nanos,json=wallNanos,proto3,oneof" json:"wall_nanos,omitempty"` // its clock, since 1970, if asked for; earlier releases leave it out
-	IntactAt      uint64                 `protobuf:"varint,5,opt,name=intact_at,json=intactAt,proto3" json:"intact_at,omitempty"`          // its newest layout version, if its disk lacks nothing; otherwise 0
-	NewNumber     uint64                 `protobuf:"fixed64,6,opt,name=new_number,json=newNumber,proto3" json:"new_number,omitempty"`      // its node number, if no write with that number can have been collected; otherwise 0
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Cluster   uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // id of the node's cluster; 0: it has not joined one
+	Process   uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"`                           // random for each start; tells two processes of one name apart; 0: unknown
+	WallNanos *int64                 `protobuf:"varint,4,opt,name=wall_nanos,json=wallNanos,proto3,oneof" json:"wall_nanos,omitempty"` // its clock, since 1970, if asked for; earlier releases leave it out
+	IntactAt  uint64                 `protobuf:"varint,5,opt,name=intact_at,json=intactAt,proto3" json:"intact_at,omitempty"`          // its newest layout version, if its disk lacks nothing; otherwise 0
+	NewNumber uint64                 `protobuf:"fixed64,6,opt,name=new_number,json=newNumber,proto3" json:"new_number,omitempty"`      // its node number, if no write with that number can have been collected; otherwise 0
+	// the id of the newest version of the layout that the node knows
+	LayoutId      uint64 `protobuf:"fixed64,7,opt,name=layout_id,json=layoutId,proto3" json:"layout_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1105,6 +1107,13 @@ func (x *PingReply) GetIntactAt() uint64 {
 func (x *PingReply) GetNewNumber() uint64 {
 	if x != nil {
 		return x.NewNumber
+	}
+	return 0
+}
+
+func (x *PingReply) GetLayoutId() uint64 {
+	if x != nil {
+		return x.LayoutId
 	}
 	return 0
 }
@@ -2084,7 +2093,7 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x03sum\x18\x02 \x01(\fR\x03sum\"7\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x14\n" +
-	"\x05clock\x18\x02 \x01(\bR\x05clock\"\xbe\x01\n" +
+	"\x05clock\x18\x02 \x01(\bR\x05clock\"\xdb\x01\n" +
 	"\tPingReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\x06R\acluster\x12\x18\n" +
@@ -2093,7 +2102,8 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"wall_nanos\x18\x04 \x01(\x03H\x00R\twallNanos\x88\x01\x01\x12\x1b\n" +
 	"\tintact_at\x18\x05 \x01(\x04R\bintactAt\x12\x1d\n" +
 	"\n" +
-	"new_number\x18\x06 \x01(\x06R\tnewNumberB\r\n" +
+	"new_number\x18\x06 \x01(\x06R\tnewNumber\x12\x1b\n" +
+	"\tlayout_id\x18\a \x01(\x06R\blayoutIdB\r\n" +
 	"\v_wall_nanos\"\x92\x01\n" +
 	"\fFetchRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x12\n" +

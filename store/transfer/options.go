@@ -93,8 +93,6 @@ type Options struct {
 	// ConfirmLayout brings Placement up to date with other nodes, and returns an error if too few
 	// of them answer. Refills call it, because a replaced disk may have an old layout; default none.
 	ConfirmLayout func(ctx context.Context) error
-	// BeforeRefill returns an error if refills have to wait; default none.
-	BeforeRefill func(ctx context.Context) error
 	// BeginFetch is called before records are fetched, and end once they are stored. It tells the
 	// node under which history they were requested; default none.
 	BeginFetch func() (h transition.History, end func())
@@ -112,9 +110,6 @@ func (o Options) withDefaults() Options {
 
 	if o.ConfirmLayout == nil {
 		o.ConfirmLayout = func(context.Context) error { return nil }
-	}
-	if o.BeforeRefill == nil {
-		o.BeforeRefill = func(context.Context) error { return nil }
 	}
 	if o.BeginFetch == nil {
 		o.BeginFetch = func() (transition.History, func()) { return transition.History{}, func() {} }

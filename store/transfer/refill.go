@@ -35,9 +35,6 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	defer t.unlockTransfers()
 
 	unconfirmed := t.opts.ConfirmLayout(ctx)
-	if err := t.opts.BeforeRefill(ctx); err != nil {
-		return err
-	}
 	defer func() { t.endWork(err) }()
 
 	var errs []error

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/storepb"
 )
 
@@ -32,15 +33,10 @@ func compareDisks(ctx context.Context, w DiskComparer, peer store.NodeID, d *sto
 	}
 }
 
-// A DiskState is what a node says about its disk.
-type DiskState struct {
-	IntactAt  uint64 // its newest layout version, if its disk lacks nothing; otherwise 0
-	NewNumber uint64 // its node number, if no write with that number can have been collected; otherwise 0
-}
-
-// AskForDiskState returns the zero DiskState if the node does not answer, accepts no writes, or
-// runs an earlier release.
-func AskForDiskState(ctx context.Context, conn grpc.ClientConnInterface, p Placement, to store.NodeID) DiskState {
-	reply, _ := ping(ctx, conn, p, to, &storepb.PingRequest{Clock: true}) // marks it as no probe
-	return DiskState{IntactAt: reply.GetIntactAt(), NewNumber: reply.GetNewNumber()}
+// AskAboutDisk asks a node of any cluster about its disk. It fails if the node accepts no writes.
+func AskAboutDisk(ctx context.Context, conn grpc.ClientConnInterface, to store.NodeID) (trust.PeerDisk, error) {
+	reply, err := ping(ctx, conn, to, &storepb.PingRequest{Clock: true}) // marks it as no probe
+	return trust.PeerDisk{
+		LayoutID: reply.GetLayoutId(), IntactAt: reply.GetIntactAt(), NewNumber: reply.GetNewNumber(),
+	}, err
 }

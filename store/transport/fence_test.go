@@ -169,7 +169,7 @@ func TestNodeRefusesCallsForAnotherID(t *testing.T) {
 	p, n, s, b := newPeersAndServer(t)
 	dial := p.opts.Dial
 	p.opts.Dial = func(id store.NodeID) grpc.ClientConnInterface {
-		return WithProtocolHeaders(dial(id), CurrentProtocol, id)
+		return WithProtocolHeaders(dial(id), CurrentProtocol, id, 0)
 	}
 	calls := replicaCalls(p)
 	calls["forward"] = func() error {

@@ -19,6 +19,8 @@ const (
 	headerProtocol = "cartwheel-protocol"
 	// between nodes: id of the node that the call is for; another node may have its address by now
 	headerCalled = "cartwheel-node-bin"
+	// between nodes: id of the caller's cluster, in hexadecimal
+	headerCluster = "cartwheel-cluster"
 )
 
 // A Protocol is a range of versions of the protocol between nodes. Each release speaks its own
@@ -71,26 +73,36 @@ func (p Protocol) checkCompatible(ctx context.Context, self store.NodeID) error 
 		self, p, theirs, older, store.ErrProtocol)
 }
 
-// checkTargetNode returns an error if a call is meant for another node. A member that has lost its
-// disk restarts with a new id at the same address. If it answered for the old member, writes that
-// the old member had acknowledged would seem to be missing.
-func checkTargetNode(ctx context.Context, self store.NodeID) error {
+// checkTarget returns an error if a call is meant for another node, or comes from another cluster. A
+// member that has lost its disk restarts with a new id at the same address. If it answered for the
+// old member, writes that the old member had acknowledged would seem to be missing.
+func checkTarget(ctx context.Context, self store.NodeID, cluster uint64) error {
 	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 && called[0] != string(self) {
 		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self, store.ErrElsewhere)
+	}
+
+	theirs := metadata.ValueFromIncomingContext(ctx, headerCluster)
+	if len(theirs) == 1 && cluster != 0 && theirs[0] != strconv.FormatUint(cluster, 16) {
+		return fmt.Errorf("%s belongs to another cluster than the caller: %w", self, store.ErrElsewhere)
 	}
 	return nil
 }
 
 // WithProtocolHeaders returns a connection that adds headers to its calls: the caller's protocol
-// versions, the id of the request, and the node that they are for (to; empty: any). If conn is nil
-// it returns nil.
-func WithProtocolHeaders(conn grpc.ClientConnInterface, p Protocol, to store.NodeID) grpc.ClientConnInterface {
+// versions, the id of the request, and the node and the cluster that they are for (empty and 0:
+// any). If conn is nil it returns nil.
+func WithProtocolHeaders(
+	conn grpc.ClientConnInterface, p Protocol, to store.NodeID, cluster uint64,
+) grpc.ClientConnInterface {
 	if conn == nil {
 		return nil
 	}
 	headers := []string{headerProtocol, p.String()}
 	if to != "" {
 		headers = append(headers, headerCalled, string(to))
+	}
+	if cluster != 0 {
+		headers = append(headers, headerCluster, strconv.FormatUint(cluster, 16))
 	}
 	return rpc.WithHeaders(conn, headers...)
 }

@@ -53,9 +53,6 @@ func (p peerServer) checkLayoutStamp(s *storepb.Stamp) (transition.History, erro
 		return h, fmt.Errorf("%s uses version %d of the layout, %s is at %d: %w",
 			from, s.GetVersion(), p.s.Self, h.Newest().Number, store.ErrWrongRing)
 	case h.Outdated(p.s.Self, s.GetSwept()):
-		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {
-			return h, fmt.Errorf("%s: %w", p.s.Self, disk.Healthy()) // the caller then uses fallback nodes
-		}
 		if p.s.Behind != nil {
 			p.s.Behind(from) // gossip then reveals the rollback to this node and its operator
 		}
@@ -86,7 +83,7 @@ func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest
 		}
 		set, err := get(ctx, h.Newest().Layout.Partition(key), key)
 		if e, ok := errors.AsType[*storage.RefillError](err); ok && r.GetAcceptsRefill() {
-			refill := &storepb.Refill{Partition: uint32(e.Partition), Stale: e.Stale}
+			refill := &storepb.Refill{Partition: uint32(e.Partition), Stale: true}
 			return &storepb.ReplicaGetReply{State: stateToProto(e.Set), Refill: refill}, nil
 		}
 		if err != nil {
@@ -166,10 +163,10 @@ func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.
 			return nil, disk.Healthy()
 		}
 
-		disk := p.s.DiskState()
+		disk := p.s.DescribeDisk()
 		reply := &storepb.PingReply{
 			Id: string(p.s.Self), Cluster: p.s.Placement.Now().Cluster(), Process: p.s.Process,
-			IntactAt: disk.IntactAt, NewNumber: disk.NewNumber,
+			LayoutId: disk.LayoutID, IntactAt: disk.IntactAt, NewNumber: disk.NewNumber,
 		}
 		if r.GetClock() && p.s.Wall != nil {
 			wall := p.s.Wall().UnixNano()

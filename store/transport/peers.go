@@ -123,12 +123,16 @@ func (p *Peers) get(
 	if d, ok := p.opts.Detector.(readOnlyDetector); ok && reply.GetReadOnly() {
 		d.ReadOnly(to)
 	}
-	if refill := reply.GetRefill(); err == nil && refill != nil {
-		return version.Set{}, fmt.Errorf("%s: %w", to, &storage.RefillError{
-			Partition: ring.Partition(refill.GetPartition()), Set: set, Stale: refill.GetStale(),
-		})
+
+	switch refill := reply.GetRefill(); {
+	case err != nil || refill == nil:
+		return set, err
+	case !refill.GetStale(): // only release 36a2983 answers while it is fenced
+		return version.Set{}, fmt.Errorf("%s has fenced data: %w", to, store.ErrReadOnly)
+	default:
+		return version.Set{}, fmt.Errorf("%s: %w", to,
+			&storage.RefillError{Partition: ring.Partition(refill.GetPartition()), Set: set})
 	}
-	return set, err
 }
 
 // Merge merges a set into a node's own record, or into the hint that the node holds for hintFor.
@@ -288,7 +292,12 @@ func isUnusableReplicaError(err error) bool {
 // The caller reports the result to the detector. Ping is not a method of Peers, because a detector
 // needs it before there is a Peers.
 func Ping(ctx context.Context, dial Dialer, placement Placement, self, to store.NodeID) error {
-	_, err := ping(ctx, dial(to), placement, to, &storepb.PingRequest{From: string(self)})
+	reply, err := ping(ctx, dial(to), to, &storepb.PingRequest{From: string(self)})
+	ours, theirs := placement.Now().Cluster(), reply.GetCluster()
+	if ours != 0 && theirs != 0 && ours != theirs { // 0: it has not joined yet
+		return fmt.Errorf("ping %s: it belongs to another cluster, started with other members, "+
+			"partitions or replicas: %w", to, store.ErrInvalid)
+	}
 	return err
 }
 
@@ -298,8 +307,7 @@ func (p *Peers) Clock(ctx context.Context, peer store.NodeID) (time.Time, error)
 	if !p.opts.Detector.Up(peer) {
 		return time.Time{}, fmt.Errorf("%s: %w", peer, store.ErrDown)
 	}
-	reply, err := ping(ctx, p.opts.Dial(peer), p.opts.Placement, peer,
-		&storepb.PingRequest{From: string(p.opts.Self), Clock: true})
+	reply, err := ping(ctx, p.opts.Dial(peer), peer, &storepb.PingRequest{From: string(p.opts.Self), Clock: true})
 	if err != nil || reply.WallNanos == nil {
 		return time.Time{}, err
 	}
@@ -307,22 +315,18 @@ func (p *Peers) Clock(ctx context.Context, peer store.NodeID) (time.Time, error)
 }
 
 func ping(
-	ctx context.Context, conn grpc.ClientConnInterface, placement Placement, to store.NodeID, r *storepb.PingRequest,
+	ctx context.Context, conn grpc.ClientConnInterface, to store.NodeID, r *storepb.PingRequest,
 ) (*storepb.PingReply, error) {
 	if conn == nil {
 		return nil, fmt.Errorf("ping %s: %w", to, store.ErrDown)
 	}
 
 	reply, err := storepb.NewPeerClient(conn).Ping(ctx, r)
-	ours, theirs := placement.Now().Cluster(), reply.GetCluster()
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("ping %s: %w", to, rpc.Decode(err))
 	case reply.GetId() != string(to):
 		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(), store.ErrInvalid)
-	case ours != 0 && theirs != 0 && ours != theirs: // 0: it has not joined yet
-		return nil, fmt.Errorf("ping %s: it belongs to another cluster, started with other members, "+
-			"partitions or replicas: %w", to, store.ErrInvalid)
 	}
 	return reply, nil
 }

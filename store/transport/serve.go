@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,9 @@ func handleCoordinatorCall[Reply any](
 				return nil, err
 			}
 		}
+		if err := s.CheckNotFenced(); err != nil {
+			return nil, fmt.Errorf("%v; see 'cartwheelctl status': %w", err, store.ErrDown) // clients try another node
+		}
 		if s.draining.Load() {
 			return nil, fmt.Errorf("node %s coordinates no new requests: %w", s.Self, store.ErrDraining)
 		}
@@ -56,7 +60,7 @@ func (s *Server) checkCaller(ctx context.Context) error {
 		s.incompatibleCalls.Add(1)
 		return err
 	}
-	return checkTargetNode(ctx, s.Self)
+	return cmp.Or(s.CheckNotFenced(), checkTarget(ctx, s.Self, s.Placement.Now().Cluster()))
 }
 
 // IncompatibleCalls returns how many calls were refused because of the caller's protocol versions.

@@ -15,6 +15,7 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/internal/option"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
@@ -68,9 +69,13 @@ type Services struct {
 	Gossip      Gossiper
 	Membership  Membership
 	Reaper      Reaper
-	Disks       DiskComparer            // default none
-	DiskState   func() DiskState        // sent in replies to Ping; default: the zero state
-	Behind      func(peer store.NodeID) // see PeersOptions
+	Disks       DiskComparer // default none
+	// DescribeDisk returns what replies to Ping say about the disk; default nothing.
+	DescribeDisk func() trust.PeerDisk
+	// CheckNotFenced returns the error with which the node refuses all calls of clients and peers, or
+	// nil; default none.
+	CheckNotFenced func() error
+	Behind         func(peer store.NodeID) // see PeersOptions
 
 	// Arrived waits until sizeBytes bytes from another node can be stored without slowing down
 	// clients, or returns the error of ctx. It is called only for data that no client waits for;
@@ -91,8 +96,11 @@ func (s Services) withDefaults() Services {
 		s.BatchBytes = fetchSizeBytesMax
 	}
 	s.Arrived = option.Admit(s.Arrived)
-	if s.DiskState == nil {
-		s.DiskState = func() DiskState { return DiskState{} }
+	if s.CheckNotFenced == nil {
+		s.CheckNotFenced = func() error { return nil }
+	}
+	if s.DescribeDisk == nil {
+		s.DescribeDisk = func() trust.PeerDisk { return trust.PeerDisk{} }
 	}
 	if s.Now == nil {
 		s.Now = func() time.Duration { return 0 }
@@ -262,6 +270,11 @@ func (k kvServer) Ring(context.Context, *storepb.RingRequest) (*storepb.RingRepl
 		reply := &storepb.RingReply{Replicas: uint32(l.Replicas()), Digest: l.Digest()}
 		for _, m := range l.Members() {
 			reply.Members = append(reply.Members, rpc.MemberToProto(m))
+		}
+		for _, m := range h.Members() {
+			if !h.Stays(m.ID) {
+				reply.Leaving = append(reply.Leaving, rpc.MemberToProto(m))
+			}
 		}
 
 		for p := range l.Partitions() {

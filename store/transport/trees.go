@@ -176,9 +176,6 @@ func (p peerServer) TreeNodes(ctx context.Context, r *storepb.TreeNodesRequest) 
 		if err != nil {
 			return nil, err
 		}
-		if disk, ok := p.s.Local.(interface{ CheckSource() error }); ok && disk.CheckSource() != nil {
-			return nil, disk.CheckSource() // every copy of a partition begins with this call
-		}
 		if len(r.GetGroups()) > merkle.Fanout {
 			return nil, fmt.Errorf("%d groups of a tree: %w", len(r.GetGroups()), store.ErrInvalid)
 		}

@@ -31,7 +31,7 @@ type Disk struct {
 	Layout   uint64         `json:"layout,omitzero"`    // the newest version of the layout that it knows
 	Swept    uint64         `json:"swept,omitzero"`     // the newest sweep that it knows to be complete
 	Versions []int          `json:"versions,omitempty"` // in its records and its undelivered hints
-	Fenced   []int          `json:"fenced,omitempty"`   // in the databases that its node holds back
+	Fenced   []int          `json:"fenced,omitempty"`   // the same, if its node is fenced
 }
 
 // A Change is one act of a fault or of the operator on one disk.

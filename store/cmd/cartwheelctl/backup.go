@@ -35,19 +35,14 @@ func backupCommand(g *globalFlags) *cobra.Command {
 		Args:  requireArgs("a name"),
 		Long: "Make every member copy all its data to backups/NAME in its data directory, while it serves.\n" +
 			"The copies show slightly different moments. 'cartwheeld --restore DIR' starts a node from one of them.\n" +
-			"Anti-entropy then brings the writes that the backup lacks.\n\n" +
+			"Anti-entropy then brings the writes that the backup lacks. The command fails if a copy is missing or incomplete.\n\n" +
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			backups, err := g.runBackupOrRestore(cmd, partition, func(
 				ctx context.Context, a *client.Admin,
-			) (b backupResultJSON, err error) {
-				if partition < 0 {
-					b.Dir, b.Bytes, err = a.Backup(ctx, args[0])
-					return b, err
-				}
-				f, err := a.Archive(ctx, args[0], ring.Partition(partition))
-				return backupResultJSON{Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys, LeftOut: f.LeftOut}, err
+			) (backupResultJSON, error) {
+				return backUpMember(ctx, a, args[0], partition)
 			})
 			if backups == nil {
 				return err
@@ -60,7 +55,7 @@ func backupCommand(g *globalFlags) *cobra.Command {
 
 			for _, b := range backups {
 				row := []string{string(b.Member), strconv.FormatInt(b.Bytes, 10), orDash(b.Dir)}
-				if b.Error != "" {
+				if b.Dir == "" {
 					row = []string{string(b.Member), "-", "none: it failed"}
 				} else if partition >= 0 {
 					row = append(row, strconv.Itoa(b.Keys), strconv.Itoa(b.LeftOut))
@@ -72,6 +67,33 @@ func backupCommand(g *globalFlags) *cobra.Command {
 	}
 	addPartitionFlag(cmd, &partition)
 	return cmd
+}
+
+// backUpMember copies all data of a member, or one partition if that is not negative. It returns an
+// incomplete copy together with an error.
+func backUpMember(ctx context.Context, a *client.Admin, name string, partition int) (b backupResultJSON, err error) {
+	status, err := a.Status(ctx)
+	if err != nil {
+		return b, err
+	}
+
+	if partition < 0 {
+		b.Dir, b.Bytes, err = a.Backup(ctx, name)
+	} else {
+		var f client.Archive
+		f, err = a.Archive(ctx, name, ring.Partition(partition))
+		b = backupResultJSON{Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys, LeftOut: f.LeftOut}
+	}
+
+	switch {
+	case err != nil:
+		return b, err
+	case b.LeftOut > 0:
+		return b, fmt.Errorf("the copy lacks %d keys, whose records are damaged", b.LeftOut)
+	case status.Damage != "":
+		return b, fmt.Errorf("the copy is incomplete, because the member is restoring: %s", status.Damage)
+	}
+	return b, nil
 }
 
 func restoreCommand(g *globalFlags) *cobra.Command {
@@ -148,7 +170,7 @@ func (g *globalFlags) runBackupOrRestore(
 		}
 		out = append(out, a.answer)
 	}
-	return out, errors.Join(failed...)
+	return out, markPartlyDone(errors.Join(failed...), answers)
 }
 
 // printResult prints a result as JSON or as a table.

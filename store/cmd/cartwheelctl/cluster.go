@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,8 +25,8 @@ type memberResponse[T any] struct {
 	err    error
 }
 
-// queryAllMembers asks every member at the same time. It fails only if it cannot get the list of
-// members.
+// queryAllMembers asks every member at the same time, also those that are leaving. It fails only if
+// it cannot get the list of members.
 func queryAllMembers[T any](
 	ctx context.Context, g *globalFlags, query func(context.Context, *client.Admin) (T, error),
 ) ([]memberResponse[T], client.Layout, error) {
@@ -33,9 +34,11 @@ func queryAllMembers[T any](
 	if err != nil {
 		return nil, layout, err
 	}
-	answers := make([]memberResponse[T], len(layout.Members))
+
+	members := slices.Concat(layout.Members, layout.Leaving)
+	answers := make([]memberResponse[T], len(members))
 	var wg sync.WaitGroup
-	for i, m := range layout.Members {
+	for i, m := range members {
 		m.Address = g.adminAddress(m)
 		answers[i].member = m
 		wg.Go(func() { answers[i].answer, answers[i].err = queryMember(ctx, g, m, query) })
@@ -60,7 +63,8 @@ func (g *globalFlags) fetchLayout(ctx context.Context) (layout client.Layout, er
 	return layout, err
 }
 
-// queryNamedMember asks the member that an argument names.
+// queryNamedMember asks the member that an argument names. A node that has been removed is found
+// only at --server.
 func queryNamedMember[T any](
 	ctx context.Context, g *globalFlags, id string, query func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
@@ -68,10 +72,15 @@ func queryNamedMember[T any](
 	if err != nil {
 		return answer, err
 	}
-	for _, m := range layout.Members {
+	for _, m := range slices.Concat(layout.Members, layout.Leaving) {
 		if string(m.ID) == id {
 			return queryMember(ctx, g, store.Member{ID: m.ID, Address: g.adminAddress(m)}, query)
 		}
+	}
+
+	server := store.Member{ID: store.NodeID(id), Address: g.servers[0]}
+	if s, _ := queryMember(ctx, g, server, withoutArguments((*client.Admin).Status)); s.Node == server.ID {
+		return queryMember(ctx, g, server, query)
 	}
 	return answer, fmt.Errorf("%w: there is no member %q", errUsage, id)
 }
@@ -132,6 +141,16 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 		fmt.Sprintf("%d of %d members did not answer: %s", len(missing), len(answers), strings.Join(missing, ", ")),
 		causes,
 	}
+}
+
+// markPartlyDone adds errPartlyDone to the error of a change that was sent to several members, if
+// one of them has made it, or may have.
+func markPartlyDone[T any](err error, answers []memberResponse[T]) error {
+	mayHaveChanged := func(a memberResponse[T]) bool { return !client.Definite(a.err) }
+	if err == nil || !slices.ContainsFunc(answers, mayHaveChanged) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", errPartlyDone, err)
 }
 
 // printNothingFound prints that nothing was found. If some members did not answer, it adds how many
@@ -277,10 +296,12 @@ func clockOffsetText(s client.Status) string {
 
 func memberStateText(s client.Status) string {
 	switch {
-	case s.Fault != "":
-		return "read only: " + s.Fault
 	case s.Fenced:
 		return "fenced"
+	case s.Unconfirmed:
+		return "unconfirmed"
+	case s.Fault != "":
+		return "read only: " + s.Fault
 	case s.Damage != "":
 		return "restoring: " + s.Damage
 	case s.Draining:

@@ -24,11 +24,8 @@ func printDamage(w io.Writer, answers []memberResponse[client.Status]) error {
 		for _, key := range a.answer.Quarantined {
 			quarantined[key] = append(quarantined[key], a.member.ID)
 		}
-		if a.answer.Fenced {
-			fmt.Fprintf(&text, "%[1]s has fenced data, which may have deleted values but also the only copy of "+
-				"some writes.\nIf this persists while all members are up, decide:\n"+
-				"  cartwheelctl keep-data %[1]s      # deleted values may return\n"+
-				"  cartwheelctl discard-data %[1]s   # writes that only %[1]s had are lost\n", a.member.ID)
+		if a.answer.Fenced || a.answer.Unconfirmed {
+			text.WriteString(describeFence(a.member.ID, a.answer))
 			continue
 		}
 		for _, dir := range a.answer.DamagedDirs {
@@ -48,6 +45,18 @@ func printDamage(w io.Writer, answers []memberResponse[client.Status]) error {
 
 	_, err := io.WriteString(w, text.String())
 	return err
+}
+
+// describeFence says why a member serves nothing, and what an operator can do about it.
+func describeFence(id store.NodeID, s client.Status) string {
+	advice := "Decide about its data:"
+	if s.Unconfirmed {
+		advice = "To restore a whole cluster, see --new-cluster in 'cartwheeld --help'. " +
+			"If no intact member is left, decide about its data:"
+	}
+	return fmt.Sprintf("%[1]s serves nothing, because %[2]s.\n%[3]s\n"+
+		"  cartwheelctl keep-data %[1]s      # deleted values may return\n"+
+		"  cartwheelctl discard-data %[1]s   # writes that only %[1]s had are lost\n", id, s.Fault, advice)
 }
 
 func salvageCommand(g *globalFlags) *cobra.Command {
@@ -76,8 +85,11 @@ func salvageCommand(g *globalFlags) *cobra.Command {
 					return s, err
 				}
 				status, err := a.Status(ctx)
+				if err != nil {
+					return s, fmt.Errorf("%w: the records are merged, but the directory may remain: %w", errPartlyDone, err)
+				}
 				s.Kept = slices.Contains(status.DamagedDirs, args[1])
-				return s, err
+				return s, nil
 			})
 			if err != nil {
 				return err
@@ -99,9 +111,8 @@ func keepDataCommand(g *globalFlags) *cobra.Command {
 	return unfenceCommand(g, (*client.Admin).KeepFencedData, "kept", &cobra.Command{
 		Use:   "keep-data MEMBER",
 		Short: "Keep the fenced data of a member, although deleted values may return",
-		Long: "Make a member that 'status' shows as fenced merge all its damaged directories into the cluster.\n" +
-			"No write is lost, but values that were deleted since its backup or snapshot may return.\n" +
-			"Much data needs a long --timeout. After a timeout, 'status' shows whether the member is still fenced.",
+		Long: "Make a member that 'status' shows as fenced or unconfirmed serve the data on its disk.\n" +
+			"No write is lost, but values that were deleted since its backup or snapshot may return.",
 	})
 }
 
@@ -109,9 +120,9 @@ func discardDataCommand(g *globalFlags) *cobra.Command {
 	return unfenceCommand(g, (*client.Admin).DiscardFencedData, "discarded", &cobra.Command{
 		Use:   "discard-data MEMBER",
 		Short: "Discard the fenced data of a member, although it may have the only copy of some writes",
-		Long: "Make a member that 'status' shows as fenced continue with what the other owners have.\n" +
-			"No deleted value returns, but writes that only the fenced data had are lost.\n" +
-			"The data stays in the member's damaged directories until you delete them.",
+		Long: "Make a member that 'status' shows as fenced or unconfirmed continue with what the other owners have.\n" +
+			"No deleted value returns, but writes that only its disk had are lost.\n" +
+			"The files stay in data.discarded and hints.discarded, in its data directory, until you delete them.",
 	})
 }
 
@@ -185,9 +196,10 @@ func acceptLoss(cmd *cobra.Command, g *globalFlags, key store.Key) (found bool, 
 		}
 	}
 
+	err = markPartlyDone(joinMemberErrors(answers), answers)
 	if len(released) == 0 {
-		return false, joinMemberErrors(answers)
+		return false, err
 	}
-	return true, errors.Join(joinMemberErrors(answers), g.printResult(cmd, map[string]any{"released": released},
+	return true, errors.Join(err, g.printResult(cmd, map[string]any{"released": released},
 		[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, joinNodeIDs(released))}}))
 }

@@ -70,8 +70,8 @@ func waitUntilDrained(ctx context.Context, a *client.Admin, undo bool) (client.D
 		}
 		select {
 		case <-ctx.Done():
-			return d, fmt.Errorf("%s takes no new requests, and %d are still under way: %w",
-				d.Node, d.InFlight, context.Cause(ctx))
+			return d, fmt.Errorf("%w: %s takes no new requests, and %d are still under way: %w",
+				errPartlyDone, d.Node, d.InFlight, context.Cause(ctx))
 		case <-poll.C:
 		}
 	}

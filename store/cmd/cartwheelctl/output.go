@@ -115,6 +115,7 @@ type (
 		Damage        string            `json:"damage,omitempty"`
 		DamagedDirs   []string          `json:"damaged_dirs,omitempty"`
 		Fenced        bool              `json:"fenced,omitempty"`
+		Unconfirmed   bool              `json:"unconfirmed,omitempty"`
 		Quarantined   []store.Key       `json:"quarantined,omitempty"`
 		UptimeNanos   int64             `json:"uptime_nanos"`
 		Wall          time.Time         `json:"wall"` // the member's own clock
@@ -148,6 +149,7 @@ func newStatusJSON(member store.NodeID, s client.Status) statusJSON {
 		Damage:        s.Damage,
 		DamagedDirs:   s.DamagedDirs,
 		Fenced:        s.Fenced,
+		Unconfirmed:   s.Unconfirmed,
 		Quarantined:   s.Quarantined,
 		UptimeNanos:   int64(s.Uptime),
 		Wall:          s.Wall.UTC(),

@@ -49,6 +49,9 @@ func firstListeningAddress(addresses []string) string {
 // errUsage is the error of a wrong command line.
 var errUsage = errors.New("wrong usage")
 
+// errPartlyDone is the error of a command that has failed after it changed something.
+var errPartlyDone = errors.New("only partly done")
+
 // errNoValue is the error of a read that found no value.
 var errNoValue = errors.New("no value")
 
@@ -85,7 +88,7 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 		Use:   "cartwheelctl",
 		Short: "Read, write and inspect a cluster of the store",
 		Long: "Read, write and inspect a cluster of the store.\n\n" +
-			"Exit codes: 0 done, 1 not done, 2 a write whose outcome is unknown, 254 wrong usage.",
+			"Exit codes: 0 done, 1 failed and changed nothing, 2 partly done or with an unknown outcome, 254 wrong usage.",
 		Version:           build.Version(),
 		SilenceUsage:      true,
 		SilenceErrors:     true,
@@ -274,7 +277,7 @@ func exitCode(err error) int {
 		return 0
 	case errors.Is(err, errUsage):
 		return 254
-	case errors.As(err, &e) && !e.Definite():
+	case errors.Is(err, errPartlyDone), errors.As(err, &e) && !e.Definite():
 		return 2
 	}
 	return 1
@@ -290,6 +293,8 @@ func errorWithAdvice(err error) string {
 		hint = "see 'cartwheelctl --help'"
 	case isWrite && !e.Definite():
 		hint = fmt.Sprintf("the outcome is unknown: the %s may become visible later. Look with 'cartwheelctl siblings %s' before you repeat it", e.Op, e.Key)
+	case e != nil && !e.Definite() && !errors.Is(err, errPartlyDone):
+		hint = "the outcome is unknown: look with 'cartwheelctl status' before you repeat it; --timeout allows more time"
 	case errors.Is(err, store.ErrBadContext):
 		hint = "pass a context as 'cartwheelctl siblings KEY' prints it for this key, or use --merge"
 	case errors.Is(err, store.ErrSiblings):

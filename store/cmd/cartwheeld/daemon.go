@@ -76,6 +76,23 @@ func serveRestartingOnDamage(ctx context.Context, s settings, log *slog.Logger) 
 	}
 }
 
+// restoreBackup copies the backup of --restore, if any, to the data directory.
+func (s *settings) restoreBackup(log *slog.Logger) (err error) {
+	switch {
+	case s.restore == "":
+		return nil
+	case s.newCluster == "":
+		err = storage.RestoreBackup(vfs.Default, s.restore, s.data)
+	default:
+		err = storage.RestoreIntoNewCluster(vfs.Default, s.restore, s.data, s.newCluster, s.memberList())
+	}
+
+	if err == nil {
+		log.Info("restored a backup", "from", s.restore, "data", s.data, "new_cluster", s.newCluster)
+	}
+	return err
+}
+
 // errDamaged ends a node whose files are damaged. The next start repairs them.
 var errDamaged = errors.New("files of the node are damaged")
 
@@ -115,11 +132,8 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.restore != "" {
-		if err := storage.RestoreBackup(vfs.Default, s.restore, s.data); err != nil {
-			return errors.Join(err, servers.closeUnusedListeners())
-		}
-		log.Info("restored a backup", "from", s.restore, "data", s.data)
+	if err := s.restoreBackup(log); err != nil {
+		return errors.Join(err, servers.closeUnusedListeners())
 	}
 
 	alive := health.NewServer()

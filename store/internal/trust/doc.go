@@ -3,7 +3,6 @@
 // A disk may be older than the node's last acknowledged write: operators restore backups and
 // snapshots, copy directories, and replace disks. [Decide] maps what the node knows about its disk
 // to its [Rights], by one table. Package storage gathers the [Evidence] and enforces the result.
-// [DecideFencing] decides what becomes of data that may include deleted values.
 //
 // No evidence proves that a disk is current, because a snapshot looks exactly like the disk that it
 // was taken from. So no row lets a node continue the actors of an earlier process.

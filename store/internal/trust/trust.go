@@ -1,5 +1,15 @@
 package trust
 
+import "errors"
+
+// Causes of a fence that need no decision of an operator.
+var (
+	// ErrUnconfirmed ends when an intact member shows that the disk is not too old.
+	ErrUnconfirmed = errors.New("no intact member has confirmed its disk yet")
+	// ErrDiscarded ends with the next start.
+	ErrDiscarded = errors.New("it is about to restart without its data")
+)
+
 // Evidence is what a node knows about its disk. The zero Evidence is that of an intact disk.
 type Evidence struct {
 	// Found at the start.
@@ -10,8 +20,7 @@ type Evidence struct {
 
 	// Found at any time.
 	Refilling   bool // the disk may lack writes that the node has acknowledged
-	Outdated    bool // the verdict on the open databases is not [Use]
-	Fenced      bool // such databases were set aside, and are neither kept nor discarded yet
+	Fenced      bool // the data is old, or a copy that nobody has confirmed
 	WriteFailed bool // a write to the disk has failed
 }
 
@@ -31,17 +40,15 @@ type Reads int
 // The values of Reads, from the least trust to the most. Strict reads, reads with PR and listings
 // count a node only with AllReads. Sloppy reads count it otherwise only if too few others answer.
 const (
-	NoReads       Reads = iota
-	SloppyIfFound       // sloppy reads that find the key, or that an intact owner answers
+	NoReads Reads = iota
 	SloppyReads
 	AllReads
 )
 
 // Rights are what a node may do with its disk.
 type Rights struct {
-	Dots   Dots
-	Reads  Reads
-	Source bool // other nodes may copy its partitions
+	Dots  Dots
+	Reads Reads
 }
 
 // NeedsRefill reports whether the node must copy its partitions from all their other owners. It may
@@ -56,18 +63,18 @@ type state struct {
 }
 
 var states = []state{
-	{"intact", func(Evidence) bool { return true }, Rights{NewIncarnation, AllReads, true}},
-	{"new", func(e Evidence) bool { return e.NoIdentity || e.isCopy() }, Rights{NewNumber, AllReads, true}},
+	{"intact", func(Evidence) bool { return true }, Rights{NewIncarnation, AllReads}},
+	{"new", func(e Evidence) bool { return e.NoIdentity || e.IsCopy() }, Rights{NewNumber, AllReads}},
 	{
-		"incomplete", func(e Evidence) bool { return e.isCopy() || e.DatabaseBehind || e.Refilling },
-		Rights{NewIncarnation, SloppyReads, true},
+		"incomplete", func(e Evidence) bool { return e.IsCopy() || e.DatabaseBehind || e.Refilling },
+		Rights{NewIncarnation, SloppyReads},
 	},
-	{"read-only", func(e Evidence) bool { return e.WriteFailed }, Rights{NoDots, AllReads, true}},
-	{"outdated", func(e Evidence) bool { return e.Outdated }, Rights{NoDots, NoReads, false}},
-	{"fenced", func(e Evidence) bool { return e.Fenced }, Rights{NewIncarnation, SloppyIfFound, false}},
+	{"read-only", func(e Evidence) bool { return e.WriteFailed }, Rights{NoDots, AllReads}},
+	{"fenced", func(e Evidence) bool { return e.Fenced }, Rights{NoDots, NoReads}},
 }
 
-func (e Evidence) isCopy() bool { return e.Restored || e.OtherOwner }
+// IsCopy reports whether the database comes from a backup or from another node.
+func (e Evidence) IsCopy() bool { return e.Restored || e.OtherOwner }
 
 // Decide returns the rights that all states of the disk allow.
 func Decide(e Evidence) Rights {
@@ -78,8 +85,15 @@ func Decide(e Evidence) Rights {
 
 	for _, s := range states[1:] {
 		if s.applies(e) {
-			r = Rights{min(r.Dots, s.rights.Dots), min(r.Reads, s.rights.Reads), r.Source && s.rights.Source}
+			r = Rights{min(r.Dots, s.rights.Dots), min(r.Reads, s.rights.Reads)}
 		}
 	}
 	return r
+}
+
+// A PeerDisk is what another node says about its disk.
+type PeerDisk struct {
+	LayoutID  uint64 // the id of its newest layout version; 0: it has not joined a cluster
+	IntactAt  uint64 // its newest layout version, if its disk lacks nothing; otherwise 0
+	NewNumber uint64 // its node number, if no write with that number can have been collected; otherwise 0
 }

@@ -26,7 +26,7 @@ var (
 	ErrNothingPending = errors.New("nothing pending to be undone") // the change has settled
 
 	// ErrOutdated means that the disk of this node has missed a sweep (see [History.Outdated]).
-	ErrOutdated = errors.New("the disk is older than a collection of tombstones")
+	ErrOutdated = errors.New("it may hold values that were deleted")
 )
 
 // Commit appends a planned version. [ring.Layout.Change] computes its layout from the newest one

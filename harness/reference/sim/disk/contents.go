@@ -2,9 +2,8 @@ package disk
 
 import (
 	"bytes"
+	"io"
 	"path"
-	"slices"
-	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -14,16 +13,19 @@ import (
 
 // Parts of the store's formats (docs/dev/FORMATS.md).
 const (
-	historyKey   = "m/history" // the database's key for the history of layouts
-	damageFile   = "damage"
-	fencedFormat = 4 // the first byte of that file, while the directories that are set aside are fenced
+	historyKey    = "m/history" // the database's key for the history of layouts
+	fenceKey      = "m/fenced"  // the database's key for the cause of a fence
+	damageFile    = "damage"
+	discardMarker = "data/discard" // in that file, if the next start discards the databases
 )
 
 // Contents is what can be read from the databases of a data directory.
 type Contents struct {
 	Copies  []storage.Hint     // the hints, and the records, which have no target
-	Fenced  []storage.Hint     // the same, of the databases that the node holds back
+	Fenced  []storage.Hint     // instead of Copies, if the node is fenced
 	Layouts transition.History // zero if there is none
+
+	isFenced bool
 }
 
 // Contents reads what would survive a power loss now. It uses a copy of the files, so the node
@@ -31,37 +33,30 @@ type Contents struct {
 // corrupted is left out.
 func (d *Disk) Contents(dir string) (c Contents) {
 	image := d.Image()
-	c.Copies, c.Layouts = readDatabase(image, path.Join(dir, "data"))
-	hints, _ := readDatabase(image, path.Join(dir, "hints"))
-	c.Copies = append(c.Copies, hints...)
-
-	if isFenced(image, dir) {
-		names, _ := image.List(dir)
-		for _, name := range slices.Sorted(slices.Values(names)) {
-			if strings.Contains(name, ".damaged") {
-				fenced, _ := readDatabase(image, path.Join(dir, name))
-				c.Fenced = append(c.Fenced, fenced...)
-			}
-		}
+	if !isDiscarded(image, dir) {
+		c = readDatabase(image, path.Join(dir, "data"))
+		c.Copies = append(c.Copies, readDatabase(image, path.Join(dir, "hints")).Copies...)
+	}
+	if c.isFenced {
+		c.Copies, c.Fenced = nil, c.Copies
 	}
 	return c
 }
 
-func isFenced(fs vfs.FS, dir string) bool {
+func isDiscarded(fs vfs.FS, dir string) bool {
 	f, err := fs.Open(path.Join(dir, damageFile))
 	if err != nil {
 		return false
 	}
 	defer func() { _ = f.Close() }() // it was only read
 
-	var format [1]byte
-	_, err = f.ReadAt(format[:], 0)
-	return err == nil && format[0] == fencedFormat
+	notes, _ := io.ReadAll(f)
+	return bytes.Contains(notes, []byte(discardMarker))
 }
 
-func readDatabase(fs vfs.FS, dir string) (copies []storage.Hint, layouts transition.History) {
+func readDatabase(fs vfs.FS, dir string) (c Contents) {
 	if _, err := fs.Stat(dir); err != nil {
-		return nil, layouts
+		return c
 	}
 
 	kv, err := storage.OpenPebble(storage.PebbleOptions{
@@ -69,20 +64,22 @@ func readDatabase(fs vfs.FS, dir string) (copies []storage.Hint, layouts transit
 		MemtableSizeBytes: storage.MemtableSizeBytesMin, CacheSizeBytes: storage.CacheSizeBytesMin,
 	})
 	if err != nil {
-		return nil, layouts
+		return c
 	}
 	defer func() { _ = kv.Close() }() // the copy is thrown away
 
 	_ = kv.Scan(nil, nil, func(key, value []byte) bool {
 		switch {
 		case string(key) == historyKey:
-			layouts, _ = transition.Decode(bytes.Clone(value))
+			c.Layouts, _ = transition.Decode(bytes.Clone(value))
+		case string(key) == fenceKey:
+			c.isFenced = len(value) > 0 // otherwise it is only unconfirmed
 		case storage.IsRecord(key), storage.IsHint(key):
 			if stored, err := storage.Inspect(key, bytes.Clone(value)); err == nil {
-				copies = append(copies, stored)
+				c.Copies = append(c.Copies, stored)
 			}
 		}
 		return true
 	})
-	return copies, layouts
+	return c
 }

@@ -1,0 +1,136 @@
+package node_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"cartwheel/store"
+	"cartwheel/store/storage"
+)
+
+func (c *cluster) snapshotAll() map[store.NodeID]*vfs.MemFS {
+	all := map[store.NodeID]*vfs.MemFS{}
+	for _, id := range c.first {
+		all[id] = c.snapshot(id)
+	}
+	return all
+}
+
+// restoreAsNewCluster replaces all nodes by those of a new cluster.
+func (c *cluster) restoreAsNewCluster(name string, backups map[store.NodeID]*vfs.MemFS) {
+	c.t.Helper()
+	for _, id := range c.first {
+		c.crash(id)
+	}
+
+	for _, id := range c.first {
+		fs := vfs.NewCrashableMem()
+		_, err := vfs.Clone(backups[id], fs, "data", "backup")
+		if err == nil {
+			err = storage.RestoreIntoNewCluster(fs, "backup", "data", name, members(c.first...))
+		}
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		c.disks[id] = fs
+		c.start(id)
+	}
+	c.waitUntilSettled()
+}
+
+func TestBackupsServeNothingUntilAnIntactMemberConfirmsThem(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		backups := c.snapshotAll()
+		c.put("n1", "cart", "milk", toAllThree)
+		for _, id := range three {
+			c.crash(id)
+		}
+		for _, id := range three[:2] {
+			c.disks[id] = restoredDisk(t, backups[id])
+			c.start(id)
+		}
+
+		time.Sleep(time.Minute)
+		for _, id := range three[:2] {
+			_, err := c.client(id).Put(t.Context(), "other", []byte("eggs"), nil, store.WriteOptions{W: 1})
+			if !errors.Is(err, store.ErrDown) || !c.status(id).Unconfirmed {
+				t.Errorf("put through %s: got %v, want ErrDown from an unconfirmed node", id, err)
+			}
+		}
+
+		c.start("n3")
+		c.waitUntilSettled()
+		c.wantRead("n1", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
+	})
+}
+
+func TestEmptyDisksDoNotMakeBackupsDispensable(t *testing.T) {
+	withClusterOfNodes(t, five, enableCollection, func(t *testing.T, c *cluster) {
+		key, list := c.keyLedBy("n1")
+		c.put("n1", key, "milk", toAllThree)
+		backup := c.snapshot("n1")
+		c.put("n1", "scrap", "x", toAllThree)
+		c.collect("scrap")
+
+		for _, id := range list[:3] {
+			c.crash(id)
+			c.disks[id] = nil
+		}
+		for _, id := range list[:3] {
+			c.start(id)
+		}
+		c.waitUntilSettled()
+
+		c.crash("n1")
+		c.disks["n1"] = restoredDisk(t, backup)
+		c.start("n1")
+		c.wantFenced("n1")
+		c.keepData("n1")
+		c.waitUntilSettled()
+		c.wantRead(list[3], key, strictRead, "milk")
+	})
+}
+
+func TestAbandonedBackupNeverReachesTheRestoredCluster(t *testing.T) {
+	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
+		c.put("n1", "cart", "milk", toAllThree)
+		good := c.snapshotAll()
+		c.collect("cart")
+		c.put("n1", "mistake", "x", toAllThree)
+		abandoned := c.snapshot("n3")
+
+		c.restoreAsNewCluster("second", good)
+		c.put("n1", "later", "eggs", toAllThree)
+
+		c.crash("n3")
+		c.disks["n3"] = restoredDisk(t, abandoned)
+		c.start("n3")
+		c.wantFenced("n3")
+		c.wantRead("n1", "cart", strictRead, "milk")
+		c.wantRead("n1", "mistake", strictRead)
+
+		c.discardData("n3")
+		c.waitUntilSettled()
+		all := store.ReadOptions{R: 3, Mode: store.Strict}
+		c.wantRead("n3", "cart", all, "milk")
+		c.wantRead("n3", "later", all, "eggs")
+		c.wantRead("n3", "mistake", all)
+	})
+}
+
+// An empty disk starts with the history of its settings, which is not that of a restored cluster.
+func TestEmptyDiskRefillsInARestoredCluster(t *testing.T) {
+	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
+		c.put("n1", "cart", "milk", toAllThree)
+		c.restoreAsNewCluster("second", c.snapshotAll())
+
+		c.crash("n2")
+		c.disks["n2"] = nil
+		c.start("n2")
+		c.waitUntilSettled()
+		c.wantRead("n2", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
+	})
+}
