@@ -20,6 +20,7 @@ const (
 	interventionMin = 3 * time.Second
 	interventionMax = 6 * time.Second
 	timeToLeave     = 3 * time.Second // for a spare, after its intervention
+	lastAnswerDelay = time.Second     // for all nodes to meet before the last answer
 	lastCalmPeriod  = 4 * time.Second // ends each plan, so that some requests must succeed
 )
 
@@ -63,15 +64,16 @@ func planInterventions(r *rand.Rand, nodes []harness.NodeID, span time.Duration,
 		}
 	}
 
-	end := span - lastCalmPeriod - interventionGap
+	end := span - lastCalmPeriod - lastAnswerDelay - interventionGap
 	for p.at < end {
 		types[r.IntN(len(types))]()
 	}
 	return endWithCalm(p.faults, end, span)
 }
 
-// endWithCalm cuts a plan off at end, and adds an intervention that does nothing until the end of
-// the load. It returns nil if the operator would do nothing at all.
+// endWithCalm cuts a plan off at end. It adds an intervention that only answers the fenced nodes,
+// and one that does nothing until the end of the load. It returns nil if the operator would do
+// nothing at all.
 func endWithCalm(faults []harness.Fault, end, span time.Duration) []harness.Fault {
 	faults = slices.DeleteFunc(faults, func(f harness.Fault) bool { return f.Start+time.Second > end })
 	acts := func(f harness.Fault) bool { return len(f.Nodes)+len(f.Intervention.Full) > 0 || f.Spare != "" }
@@ -81,11 +83,15 @@ func endWithCalm(faults []harness.Fault, end, span time.Duration) []harness.Faul
 
 	last := &faults[len(faults)-1]
 	last.Stop = min(last.Stop, end)
-	return schedule.Merge(faults, []harness.Fault{{
-		Kind: OperatorKind, Name: harness.TaskIntervention,
-		Start: last.Stop + interventionGap, Stop: span - interventionGap,
-		Intervention: &harness.Intervention{Answer: last.Intervention.Answer},
-	}})
+	calm := func(start, stop time.Duration) harness.Fault {
+		return harness.Fault{
+			Kind: OperatorKind, Name: harness.TaskIntervention, Start: start + interventionGap, Stop: stop,
+			Intervention: &harness.Intervention{Answer: cmp.Or(last.Intervention.Answer, harness.KeepData)},
+		}
+	}
+
+	answered := last.Stop + lastAnswerDelay
+	return schedule.Merge(faults, []harness.Fault{calm(last.Stop, answered), calm(answered, span-interventionGap)})
 }
 
 // add appends an intervention, unless it could make all nodes forget the members.

@@ -515,6 +515,7 @@ type fenceableDisk struct {
 func (d *fenceableDisk) HoldsEarlierWrites() bool        { return d.hasData }
 func (d *fenceableDisk) RefuseEarlierWrites(func() bool) {}
 func (d *fenceableDisk) Refill(context.Context) error    { return nil }
+func (d *fenceableDisk) NoteNewDisk(uint64)              {}
 func (d *fenceableDisk) Fenced() error                   { return d.fence }
 
 func (d *fenceableDisk) Fence(_ context.Context, cause error) error {

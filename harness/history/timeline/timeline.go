@@ -76,6 +76,8 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 		}
 		if in := f.Intervention; in != nil {
 			f = harness.Fault{Kind: "kill", Nodes: slices.Concat(in.Down, v.NodesIn(harness.NotServing))}
+			// A join needs a quorum in the new layout, too, and the joining node may be fenced.
+			uncertain = uncertain || v.Fault.Spare != "" && len(f.Nodes) > 0
 			faults = append(faults, harness.Fault{Kind: "disk", Nodes: in.Full, Disk: &harness.DiskFault{Full: true}})
 		}
 		faults = append(faults, f)

@@ -16,12 +16,12 @@ func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
 		{member: store.Member{ID: "n2"}, answer: client.Status{
 			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},
 		}},
-		{member: store.Member{ID: "n3"}, answer: client.Status{Fenced: true, DamagedDirs: []string{"data.damaged"}}},
+		{member: store.Member{ID: "n3"}, answer: client.Status{Fenced: true, Fault: "its disk has missed a sweep"}},
 	})
 
 	const want = `n2 keeps data.damaged, which may have the only copy of some writes: see 'cartwheelctl salvage --help'
-n3 has fenced data, which may have deleted values but also the only copy of some writes.
-If this persists while all members are up, decide:
+n3 serves nothing, because its disk has missed a sweep.
+Decide about its data:
   cartwheelctl keep-data n3      # deleted values may return
   cartwheelctl discard-data n3   # writes that only n3 had are lost
 key "a" is quarantined on n1 n2; they cannot restore each other: see 'cartwheelctl accept-loss --help'

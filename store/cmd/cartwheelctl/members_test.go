@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -55,5 +56,14 @@ func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 
 	do("abort")
 	expect(do("force-remove", "n4"), "planned: force-remove n4")
-	expect(do("transfers"), "MEMBER", "n3", "STILL TO DROP")
+
+	// The commands still ask n4, which is leaving.
+	out, _, err := runCtl(t, append([]string{"transfers"}, at...)...)
+	expect(out+fmt.Sprint(err), "MEMBER", "n3", "STILL TO DROP", "1 of 4 members did not answer: n4")
+
+	for _, want := range []int{2, 1} { // the second time, the other members refuse the name
+		if _, _, err := runCtl(t, append([]string{"backup", "monday"}, at...)...); exitCode(err) != want {
+			t.Errorf("a backup without n4: exit code %d, %v; want %d", exitCode(err), err, want)
+		}
+	}
 }

@@ -75,3 +75,40 @@ func TestBackupMadeWhileServingIsRestored(t *testing.T) {
 		t.Errorf("restored over data: %v; want a refusal", err)
 	}
 }
+
+func TestCopyAtAnotherAddressStartsOnlyAsANewCluster(t *testing.T) {
+	nodeAt := func(address string, more ...string) []string {
+		return append([]string{
+			"--id", "n1", "--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--partitions", "8",
+			"--listen", address, "--members", "n1=" + address, "--data", t.TempDir(),
+		}, more...)
+	}
+	dialAdmin := func(address string) *client.Admin {
+		waitUntilReady(t, address)
+		a, err := client.DialAdmin(address, client.Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = a.Close() })
+		return a
+	}
+
+	original := freeAddress(t)
+	startDaemon(t, nil, nodeAt(original)...)
+	backup, _, err := dialAdmin(original).Backup(t.Context(), "monday")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	drill := freeAddress(t)
+	err = run(t.Context(), nodeAt(drill, "--restore", backup), environment(nil), &syncBuffer{}, &syncBuffer{})
+	if err == nil || !strings.Contains(err.Error(), "--new-cluster") {
+		t.Errorf("got %v, want a refusal that names --new-cluster", err)
+	}
+
+	startDaemon(t, nil, nodeAt(drill, "--restore", backup, "--new-cluster", "drill")...)
+	layout, err := dialAdmin(drill).Ring(t.Context())
+	if err != nil || len(layout.Members) != 1 || layout.Members[0].Address != drill {
+		t.Errorf("got the members %v, %v; want only %s", layout.Members, err, drill)
+	}
+}
