@@ -65,6 +65,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 // serveRestartingOnDamage serves a node until ctx ends. It restarts the node if its files are
 // damaged.
 func serveRestartingOnDamage(ctx context.Context, s settings, log *slog.Logger) error {
+	syscall.Umask(groupAndOthers)
 	s.fitConnectionLimits(openFilesLimit(), log)
 	for {
 		err := serve(ctx, s, log)
@@ -196,6 +197,11 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	}
 	if err != nil {
 		return errors.Join(err, servers.closeUnusedListeners())
+	}
+	if s.storage == "disk" {
+		if err := restrictToOwner(s.data); err != nil {
+			log.Error("other users may be able to read the data: give it to the node's user with chown", "err", err)
+		}
 	}
 
 	shown := metrics.New(log)
