@@ -18,6 +18,9 @@ x-store: &store
   security_opt: ["no-new-privileges"]
   read_only: true
   environment:
+    # The nodes have no TLS. Their ports are published on loopback only, but every user of this
+    # machine reaches them.
+    CARTWHEELD_ALLOW_UNAUTHENTICATED: "true"
     CARTWHEELD_LISTEN: ":7070"
     CARTWHEELD_DATA: /data
     CARTWHEELD_BUCKET: "lww:last-write-wins"

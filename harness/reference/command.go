@@ -23,6 +23,10 @@ const DataDir = "/data"
 // ClockFile is the file in a node's container that sets the skew of its clock.
 const ClockFile = "/clock/skew"
 
+// allowUnauthenticated lets a node listen on its container's network. It is a variable because a
+// test may run an earlier release, which ignores an unknown variable but refuses an unknown flag.
+const allowUnauthenticated = "CARTWHEELD_ALLOW_UNAUTHENTICATED=true"
+
 // memberCommand returns the arguments of a member's container. members has the addresses
 // (host:port) at which nodes reach each other, n included.
 func memberCommand(o harness.StoreOptions) func(n harness.NodeID, members map[harness.NodeID]string) []string {
@@ -64,6 +68,7 @@ func ContainerOptions(r engine.Session) docker.Options {
 	return docker.Options{
 		Command:       memberCommand(r.Store),
 		Join:          joinCommand(r.Store),
+		Env:           []string{allowUnauthenticated},
 		Port:          Port,
 		AdminPort:     AdminPort,
 		ClockFile:     ClockFile,

@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/store"
 )
 
@@ -122,6 +123,14 @@ func TestCommandNamesTheNodeAndAllMembersInOrder(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q\nwant %q", got, want)
+	}
+}
+
+// An earlier release would refuse a flag, so the setting must be in the environment.
+func TestContainerOptionsOpenNodesByTheEnvironment(t *testing.T) {
+	got, want := ContainerOptions(engine.Session{}).Env, []string{"CARTWHEELD_ALLOW_UNAUTHENTICATED=true"}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

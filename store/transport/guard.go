@@ -17,9 +17,9 @@ import (
 )
 
 // A Guard decides who may call which service, by the DNS names in client certificates. The
-// services Peer, PeerKeys and Admin always need a certificate. If their list is empty, every
-// certificate that an authority has signed is accepted. Other services are open to all clients that
-// could connect. Calls on a stream (package callstream) are checked like any other.
+// services Peer, PeerKeys and Admin need a certificate with a name from their list, so an empty
+// list admits nobody. Other services are open to all clients that could connect. Calls on a stream
+// (package callstream) are checked like any other.
 type Guard struct {
 	Peers  []string // names that may call Peer and PeerKeys: the other nodes
 	Admins []string // names that may call Admin: operators and their tools
@@ -84,9 +84,7 @@ func checkCallerCertificate(ctx context.Context, allowed []string) error {
 	}
 
 	names := tls.State.PeerCertificates[0].DNSNames
-	if len(allowed) == 0 || slices.ContainsFunc(names, func(n string) bool {
-		return slices.Contains(allowed, n)
-	}) {
+	if slices.ContainsFunc(names, func(n string) bool { return slices.Contains(allowed, n) }) {
 		return nil
 	}
 	return fmt.Errorf("the caller is %s: %w", strings.Join(names, ", "), store.ErrDenied)

@@ -65,7 +65,14 @@ func TestServicesRequireListedCertificateNames(t *testing.T) {
 			denied: true,
 		},
 		{name: "peer without TLS, no list", method: storepb.Peer_ReplicaMerge_FullMethodName, denied: true},
-		{name: "any certificate, no list", method: storepb.Peer_ReplicaMerge_FullMethodName, caller: shown("c1")},
+		{
+			name: "client as a peer, no list", method: storepb.Peer_ReplicaMerge_FullMethodName,
+			caller: shown("c1"), denied: true,
+		},
+		{
+			name: "client as an operator, no list", method: storepb.Admin_Status_FullMethodName,
+			caller: shown("c1"), denied: true,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: c.caller})

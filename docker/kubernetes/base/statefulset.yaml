@@ -36,6 +36,9 @@ spec:
             - name: INDEX
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+            # The kubelet probes the metrics port, which has no authentication. Without TLS, port
+            # 7070 has none either. network-policy.yaml limits who reaches them.
+            - {name: CARTWHEELD_ALLOW_UNAUTHENTICATED, value: "true"}
             - name: CARTWHEELD_MEMBERS
               value: "n1=cartwheel-1.cartwheel-nodes:7070,n2=cartwheel-2.cartwheel-nodes:7070,\
                 n3=cartwheel-3.cartwheel-nodes:7070,n4=cartwheel-4.cartwheel-nodes:7070,\

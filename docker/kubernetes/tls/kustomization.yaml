@@ -4,3 +4,4 @@ kind: Kustomization
 resources: [../base]
 patches:
   - path: statefulset.yaml
+  - path: network-policy.yaml

@@ -2,6 +2,7 @@
 name: grpc-store
 module: ../../../store/cmd/cartwheeld
 command: [grpc-store, "--id={{.Node}}", '--members={{list "NODE=ADDRESS:7070"}}', "--listen=:7070", --data=/data]
+environment: {CARTWHEELD_ALLOW_UNAUTHENTICATED: "true"}
 port: 7070
 data: /data
 promises: siblings

@@ -28,6 +28,7 @@ command:
   - --memtable-bytes=1048576
   - --tombstone-interval=2s
   - --tombstone-grace=5s
+environment: {CARTWHEELD_ALLOW_UNAUTHENTICATED: "true"}
 nodes: 5
 least: 4 # a lost node is removed before its successor joins, and three replicas must remain
 port: 7070

@@ -25,7 +25,8 @@ func certsCommand() *cobra.Command {
 			"at which it is reached. DIR/ca.pem and ca.key, the authority that signs them, are made the first time.\n" +
 			"The same command renews certificates; running nodes load the new files.",
 		Example: "  cartwheelctl certs certs n1=a.example.org n2=b.example.org n3=c.example.org ops\n" +
-			"  cartwheeld --tls-ca certs/ca.pem --tls-cert certs/n1.pem --tls-key certs/n1.key ...",
+			"  cartwheeld --tls-ca certs/ca.pem --tls-cert certs/n1.pem --tls-key certs/n1.key \\\n" +
+			"    --tls-peer-names n1,n2,n3 --tls-admin-names ops ...",
 		Args: cobra.ArbitraryArgs,
 		// This command needs no cluster, so it must not read --tls-ca, which may not exist yet.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },

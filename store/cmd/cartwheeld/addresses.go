@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -11,6 +12,47 @@ import (
 
 	"cartwheel/store"
 )
+
+// defaultPort is the port of --listen if that flag is not set.
+const defaultPort = "7070"
+
+// A listenPort is an address on which the node listens.
+type listenPort struct {
+	flag, address string
+	authenticated bool   // every caller needs a certificate
+	remedy        string // for error messages: how to authenticate the callers, if that is possible
+}
+
+// isExposed reports whether other machines can use the port without authentication.
+func (p listenPort) isExposed() bool { return !p.authenticated && !isLoopback(p.address) }
+
+// ports returns all ports of the node. The admin token authenticates none of them, because each
+// port that serves Admin also serves data.
+func (s *settings) ports() []listenPort {
+	authenticated, remedy := s.tls.authenticatesAll(), "require certificates with --tls-cert, "
+	if s.tls.optional {
+		remedy = "leave out --tls-client-cert-optional, "
+	}
+
+	return slices.DeleteFunc([]listenPort{
+		{"--listen", s.listen, authenticated, remedy},
+		{"--admin-listen", s.adminListen, authenticated, remedy},
+		{"--http-listen", s.httpListen, authenticated, remedy}, // --http-plaintext needs loopback anyway
+		{"--debug-listen", s.debugListen, false, ""},
+	}, func(p listenPort) bool { return p.address == "" })
+}
+
+// defaultListenAddress returns the default of --listen. If others expect the node at an address
+// other than loopback, that is every interface even without authentication. The node then refuses
+// to start, instead of running where no peer finds it.
+func (s *settings) defaultListenAddress() string {
+	advertised := cmp.Or(s.advertisedAddress(), "127.0.0.1:"+defaultPort)
+	if s.allowUnauthenticated || s.tls.authenticatesAll() || !isLoopback(advertised) {
+		return ":" + defaultPort
+	}
+	host, _, _ := net.SplitHostPort(advertised)
+	return net.JoinHostPort(host, defaultPort)
+}
 
 // checkAddresses checks the node's addresses, and the flags that select its cluster.
 func (s *settings) checkAddresses() (errs flagErrors) {
@@ -26,15 +68,8 @@ func (s *settings) checkAddresses() (errs flagErrors) {
 			fmt.Errorf("--join names only this node, %s: name other nodes, which are members already", s.advertise))
 	}
 
-	for _, a := range []struct{ flag, address string }{
-		{"--listen", s.listen},
-		{"--debug-listen", s.debugListen},
-		{"--http-listen", s.httpListen},
-		{"--admin-listen", s.adminListen},
-	} {
-		if a.address != "" {
-			errs = append(errs, checkAddress(a.flag, a.address, false))
-		}
+	for _, p := range s.ports() {
+		errs = append(errs, checkAddress(p.flag, p.address, false))
 	}
 
 	if s.advertise != "" {
@@ -62,6 +97,12 @@ func (s *settings) checkAddresses() (errs flagErrors) {
 	if errors.Join(errs...) == nil && len(s.members) > 0 && s.isFirstStart() {
 		errs = append(errs, s.checkInitialMembers()...)
 	}
+
+	for _, p := range s.ports() {
+		errs.addIf(p.isExposed() && !s.allowUnauthenticated && checkAddress(p.flag, p.address, false) == nil,
+			"%s %s would serve other machines without authentication: use a loopback address such as 127.0.0.1, "+
+				"%sor open it to everybody who reaches it with --allow-unauthenticated", p.flag, p.address, p.remedy)
+	}
 	return errs
 }
 
@@ -71,7 +112,7 @@ func checkAddress(flag, address string, host bool) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %q is not of the form host:port, such as %s",
-			flag, address, net.JoinHostPort(address, "7070"))
+			flag, address, net.JoinHostPort(address, defaultPort))
 	case port == "" || host && h == "":
 		return fmt.Errorf("%s: %q lacks the host or the port: want host:port", flag, address)
 	}

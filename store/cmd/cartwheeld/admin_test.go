@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/reflection/grpc_reflection_v1"
@@ -125,37 +124,5 @@ func TestAdminPortMustDifferFromMainPort(t *testing.T) {
 	}, environment(nil), &out, &out)
 	if err == nil || !strings.Contains(err.Error(), "two ports") {
 		t.Errorf("got %v, want an error that asks for two ports", err)
-	}
-}
-
-func TestUnprotectedAdminServiceIsLogged(t *testing.T) {
-	for _, c := range []struct {
-		args []string
-		open bool
-	}{
-		{[]string{"--listen", ":7070"}, true},
-		{[]string{"--listen", "10.0.0.1:7070"}, true},
-		{[]string{"--listen", "127.0.0.1:7070"}, false},
-		{[]string{"--listen", "[::1]:7070"}, false},
-		{[]string{"--listen", ":7070", "--admin-listen", "localhost:7080"}, false},
-		{[]string{"--listen", "localhost:7070", "--admin-listen", ":7080"}, true},
-		{[]string{"--listen", ":7070", "--admin-token-file", "secret"}, false},
-		{[]string{"--listen", ":7070", "--tls-ca", "a", "--tls-cert", "b", "--tls-key", "c"}, false},
-	} {
-		var s settings
-		var out syncBuffer
-		cmd := rootCommand(&s, nil, func(*cobra.Command) error {
-			log, err := s.logger(&out)
-			s.logSettings(log)
-			return err
-		})
-		cmd.SetArgs(append(c.args, "--id", "n1", "--members", "n1=a:1", "--replicas", "1",
-			"--read-quorum", "1", "--write-quorum", "1", "--data", t.TempDir()))
-		if err := cmd.Execute(); err != nil {
-			t.Fatal(err)
-		}
-		if got := strings.Contains(out.String(), "--admin-token-file, --tls-cert"); got != c.open {
-			t.Errorf("%v: warned %v, want %v: %s", c.args, got, c.open, &out)
-		}
 	}
 }

@@ -264,7 +264,8 @@ func TestHTTPHasTheTLSOfTheOtherPorts(t *testing.T) {
 		address, web, dir := freeAddress(t), freeAddress(t), t.TempDir()
 		f := ours.Write(t, dir, "n1")
 		startDaemon(t, nil, append(singleNodeArgs(t, address, address), "--http-listen", web, flag,
-			"--tls-cert", f.Cert, "--tls-key", f.Key, "--tls-ca", f.CA)...)
+			"--tls-cert", f.Cert, "--tls-key", f.Key, "--tls-ca", f.CA,
+			"--tls-peer-names", "n1", "--tls-admin-names", "ops")...)
 		waitUntilReady(t, address, tlsDialOptions(t, shopper)...)
 
 		got := fmt.Sprintf("certificate %t, none %t, stranger %t, plain %t",

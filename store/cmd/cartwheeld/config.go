@@ -32,61 +32,67 @@ const envPrefix = "CARTWHEELD_"
 
 // settings are the values of all flags.
 type settings struct {
-	configFile          string
-	id                  string
-	listen              string
-	advertise           string
-	members             []string
-	join                []string
-	bucketFlags         []string
-	buckets             store.Buckets
-	data                string
-	storage             string
-	partitions          int
-	replicas            int
-	readQuorum          int
-	writeQuorum         int
-	replicaTimeout      time.Duration
-	repairInterval      time.Duration
-	tombstoneEvery      time.Duration
-	checkInterval       time.Duration
-	tombstoneGrace      time.Duration
-	restore             string
-	newCluster          string
-	durabilityName      string
-	durability          store.Durability
-	objectBuffer        bool
-	flushAfter          time.Duration
-	groupCommit         time.Duration
-	clockSkew           string
-	cacheSize           int
-	memtableSize        int
-	hintSize            uint64
-	hintRate            int
-	batchKeys           int
-	batchBytes          int
-	logLevel            string
-	httpListen          string
-	httpPlaintext       bool
-	debugListen         string
-	adminListen         string
-	adminTokenFile      string
-	requestsMax         int
-	connectionsMax      int
-	transferRate        int
-	admission           string
-	admissionTarget     time.Duration // parsed from admission; negative: off
-	tls                 tlsSettings
-	adminDebugConnLimit int      // limit for --admin-listen and for --debug-listen
-	adjustsGOMAXPROCS   bool     // GOMAXPROCS is unset, so the node adjusts it
-	ignoredEnvVars      []string // environment variables that resemble no flag
+	configFile           string
+	id                   string
+	listen               string
+	advertise            string
+	members              []string
+	join                 []string
+	bucketFlags          []string
+	buckets              store.Buckets
+	data                 string
+	storage              string
+	partitions           int
+	replicas             int
+	readQuorum           int
+	writeQuorum          int
+	replicaTimeout       time.Duration
+	repairInterval       time.Duration
+	tombstoneEvery       time.Duration
+	checkInterval        time.Duration
+	tombstoneGrace       time.Duration
+	restore              string
+	newCluster           string
+	durabilityName       string
+	durability           store.Durability
+	objectBuffer         bool
+	flushAfter           time.Duration
+	groupCommit          time.Duration
+	clockSkew            string
+	cacheSize            int
+	memtableSize         int
+	hintSize             uint64
+	hintRate             int
+	batchKeys            int
+	batchBytes           int
+	logLevel             string
+	httpListen           string
+	httpPlaintext        bool
+	debugListen          string
+	adminListen          string
+	adminTokenFile       string
+	allowUnauthenticated bool
+	requestsMax          int
+	connectionsMax       int
+	transferRate         int
+	admission            string
+	admissionTarget      time.Duration // parsed from admission; negative: off
+	tls                  tlsSettings
+	adminDebugConnLimit  int      // limit for --admin-listen and for --debug-listen
+	adjustsGOMAXPROCS    bool     // GOMAXPROCS is unset, so the node adjusts it
+	ignoredEnvVars       []string // environment variables that resemble no flag
 }
 
 func (s *settings) registerFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.configFile, "config", "",
 		"YAML file with more flags, each by its name without dashes, such as 'read-quorum: 2'.\nThe command line and the environment win over it")
 	f.StringVar(&s.id, "id", "", "name of this node (required)")
-	f.StringVar(&s.listen, "listen", ":7070", "host:port on which clients and peers are served")
+	f.StringVar(&s.listen, "listen", "",
+		"host:port on which clients and peers are served; default: port 7070 on loopback,\n"+
+			"or on every interface with --tls-cert or --allow-unauthenticated")
+	f.BoolVar(&s.allowUnauthenticated, "allow-unauthenticated", false,
+		"let ports that require no certificate listen on other addresses than loopback.\n"+
+			"Without TLS, anybody who reaches the node can then read, change and delete all data")
 	f.StringVar(&s.advertise, "advertise", "",
 		"host:port at which other nodes reach this one; required with --join; default the address in --members")
 	f.StringSliceVar(&s.members, "members", nil,
@@ -158,12 +164,14 @@ func (s *settings) registerFlags(f *pflag.FlagSet) {
 		"serve --http-listen without TLS and client certificates despite --tls-cert, for a "+
 			"proxy on this machine;\nneeds a loopback address")
 	f.StringVar(&s.debugListen, "debug-listen", "",
-		"host:port for /metrics (Prometheus), /healthz and /debug/pprof/, open to anybody and without encryption:\nuse an address that only operators reach, such as 127.0.0.1:9090; empty: off")
+		"host:port for /metrics (Prometheus), /healthz and /debug/pprof/, without authentication or encryption,\n"+
+			"such as 127.0.0.1:9090; empty: off")
 	f.StringVar(&s.adminListen, "admin-listen", "",
 		"host:port for operators only (cartwheelctl with --server or --admin-port). --connections-max does not limit it.\nEmpty: operators use --listen, like clients")
 	f.StringVar(&s.adminTokenFile, "admin-token-file", "",
 		"file with a secret that operators must send (cartwheelctl --token-file), at least 22 characters; may be replaced at any time.\n"+
-			"Without TLS anybody who sees the packets learns it. Empty: without TLS everybody is an operator")
+			"It protects neither the data nor the calls between nodes. "+
+			"Without TLS anybody who sees the packets learns it")
 	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
 	s.tls.registerFlags(f)
 }
@@ -215,6 +223,7 @@ func (s *settings) validate() error {
 	var errs flagErrors
 	errs.addIf(s.id == "", "--id is required: the name of this node")
 
+	s.listen = cmp.Or(s.listen, s.defaultListenAddress())
 	errs = append(errs, s.checkAddresses()...)
 	for _, q := range []struct {
 		flag  string
@@ -354,10 +363,10 @@ func (s *settings) logSettings(l *slog.Logger) {
 	if len(s.ignoredEnvVars) > 0 {
 		l.Warn("ignored environment variables that match no flag", "names", s.ignoredEnvVars)
 	}
-	if at := cmp.Or(s.adminListen, s.listen); s.adminTokenFile == "" && !s.tls.enabled() && !isLoopback(at) {
-		l.Warn(
-			"the admin service is unprotected: anybody who reaches this address can change members and read all data",
-			"address", at, "restrict_with", "--admin-token-file, --tls-cert, or --admin-listen 127.0.0.1:7080")
+	for _, p := range s.ports() {
+		if p.isExposed() {
+			l.Warn("opened a port to other machines without authentication", "flag", p.flag, "address", p.address)
+		}
 	}
 
 	l.Info("configured",
@@ -375,7 +384,7 @@ func (s *settings) logSettings(l *slog.Logger) {
 		s.flushAfter, "group_commit", s.groupCommit, "clock_skew", s.clockSkew, "requests_max",
 		s.requestsMax, "connections_max", s.connectionsMax, "transfer_rate", s.transferRate,
 		"admission", s.admission, "debug_listen", s.debugListen, "http_listen", s.httpListen,
-		"http_plaintext", s.httpPlaintext,
+		"http_plaintext", s.httpPlaintext, "allow_unauthenticated", s.allowUnauthenticated,
 		"admin_listen", s.adminListen, "admin_token_file", s.adminTokenFile, "log_level", s.logLevel,
 		"tls_cert", s.tls.files.Cert, "tls_key", s.tls.files.Key, "tls_ca", s.tls.files.CA,
 		"tls_client_cert_optional", s.tls.optional,

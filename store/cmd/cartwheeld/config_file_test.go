@@ -17,6 +17,7 @@ func TestConfigFileHasLowestPrecedence(t *testing.T) {
 id: n1
 members: [n1=a:1, n2=b:2, n3=c:3]  # or as on the command line: n1=a:1,n2=b:2,n3=c:3
 listen: :1
+allow-unauthenticated: true
 replica-timeout: 3s
 read-quorum: 1
 admission: off
@@ -58,7 +59,7 @@ func TestValueInAFileIsReadLikeTheFlag(t *testing.T) {
 		}
 		var s settings
 		cmd := rootCommand(&s, nil, func(*cobra.Command) error { return nil })
-		cmd.SetArgs([]string{"--config", file})
+		cmd.SetArgs([]string{"--config", file, "--allow-unauthenticated"})
 		if err := cmd.Execute(); err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}

@@ -303,7 +303,7 @@ func TestFlagsWinOverTheEnvironment(t *testing.T) {
 		"CARTWHEELD_ID": "n9", "CARTWHEELD_LISTEN": ":1", "CARTWHEELD_REPLICA_TIMEOUT": "3s",
 		"CARTWHEELD_MEMBERS": "n1=a:1,n2=c:3,n9=b:2",
 	}), func(*cobra.Command) error { return nil })
-	cmd.SetArgs([]string{"--listen", ":2"})
+	cmd.SetArgs([]string{"--listen", ":2", "--allow-unauthenticated"})
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}

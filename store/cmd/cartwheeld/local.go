@@ -30,8 +30,9 @@ const localStartTimeout = time.Minute
 // localClusterCommand runs a cluster on this machine, for a first look and for tests of
 // applications.
 func localClusterCommand(stdout, stderr io.Writer) *cobra.Command {
-	var data, web string
+	var data string
 	var port int
+	var web settings // of the first node's HTTP port
 	cmd := &cobra.Command{
 		Use:   "local",
 		Short: "Run three nodes on this machine",
@@ -55,13 +56,15 @@ func localClusterCommand(stdout, stderr io.Writer) *cobra.Command {
 	cmd.Flags().StringVar(&data, "data", "cartwheel-data",
 		"directory of the data, created if missing; each port has its own in there")
 	cmd.Flags().IntVar(&port, "port", 7071, "port of the first node; the others have the next two")
-	cmd.Flags().StringVar(&web, "http-listen", "",
+	cmd.Flags().StringVar(&web.httpListen, "http-listen", "",
 		"host:port on which the first node serves clients by HTTP; default: nowhere")
+	cmd.Flags().BoolVar(&web.allowUnauthenticated, "allow-unauthenticated", false,
+		"let --http-listen have another address than loopback")
 	return cmd
 }
 
 // runLocalCluster runs the nodes until ctx ends or one of them fails.
-func runLocalCluster(ctx context.Context, dir string, port int, web string, stdout, stderr io.Writer) error {
+func runLocalCluster(ctx context.Context, dir string, port int, web settings, stdout, stderr io.Writer) error {
 	var nodes []settings
 	var members []string
 	for i := range localClusterSize {
@@ -73,7 +76,7 @@ func runLocalCluster(ctx context.Context, dir string, port int, web string, stdo
 		nodes, members = append(nodes, s), append(members, s.id+"="+s.listen)
 	}
 
-	nodes[0].httpListen = web
+	nodes[0].httpListen, nodes[0].allowUnauthenticated = web.httpListen, web.allowUnauthenticated
 	running, ctx := errgroup.WithContext(ctx)
 	for _, s := range nodes {
 		s.members = members

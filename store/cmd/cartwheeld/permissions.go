@@ -14,7 +14,7 @@ const groupAndOthers = 0o077
 
 // nodeFileName matches the names that a node uses in its data directory, such as data.damaged.2.
 var nodeFileName = regexp.MustCompile(
-	`^((data|hints)(\.damaged(\.\d+)?)?|backups|restoring|(identity|history|disks|damage)(\.new)?)$`)
+	`^((data|hints)(\.(damaged|discarded)(\.\d+)?)?|backups|restoring|(identity|history|disks|damage)(\.new)?)$`)
 
 // restrictToOwner takes all permissions from the group and from others, for a node's files in dir
 // that were made under another umask. It follows no links in dir. If dir has other files too, as

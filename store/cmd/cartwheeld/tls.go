@@ -31,14 +31,17 @@ func (s *tlsSettings) registerFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.optional, "tls-client-cert-optional", false,
 		"also serve clients without a certificate; other nodes and operators always need one")
 	f.StringSliceVar(&s.guard.Peers, "tls-peer-names", nil,
-		"DNS names of nodes: other nodes need a certificate with one of them; empty: any certificate")
+		"DNS names of nodes: other nodes need a certificate with one of them; required with --tls-cert")
 	f.StringSliceVar(&s.guard.Admins, "tls-admin-names", nil,
-		"DNS names of operators: they need a certificate with one of them; empty: any certificate")
+		"DNS names of operators: they need a certificate with one of them; required with --tls-cert")
 }
 
 func (s *tlsSettings) enabled() bool { return s.files != credentials.Files{} }
 
-func (s *tlsSettings) validate() (errs []error) {
+// authenticatesAll reports whether every caller needs a certificate.
+func (s *tlsSettings) authenticatesAll() bool { return s.enabled() && !s.optional }
+
+func (s *tlsSettings) validate() (errs flagErrors) {
 	switch {
 	case s.enabled() && (s.files.Cert == "" || s.files.Key == "" || s.files.CA == ""):
 		errs = append(errs, errors.New("--tls-cert, --tls-key and --tls-ca are given together or not at all"))
@@ -46,6 +49,11 @@ func (s *tlsSettings) validate() (errs []error) {
 		errs = append(errs, errors.New(
 			"--tls-client-cert-optional, --tls-peer-names and --tls-admin-names need --tls-cert, --tls-key and --tls-ca"))
 	}
+
+	errs.addIf(s.enabled() && len(s.guard.Peers) == 0,
+		"--tls-peer-names is required with TLS, to tell nodes from clients: the DNS names in the nodes' certificates")
+	errs.addIf(s.enabled() && len(s.guard.Admins) == 0,
+		"--tls-admin-names is required with TLS, to tell operators from clients: the DNS names in their certificates")
 	return errs
 }
 
