@@ -143,7 +143,7 @@ func (s *settings) registerFlags(f *pflag.FlagSet) {
 		"client requests that the node coordinates at the same time; further ones are refused")
 	f.IntVar(&s.connectionsMax, "connections-max", 4096,
 		"open connections of clients and other nodes, to --listen and --http-listen together; "+
-			"further ones are closed at once")
+			"a further one\nreplaces an idle one at --listen, or is closed at once")
 	f.DurationVar(&s.checkInterval, "check-interval", 7*24*time.Hour,
 		"time between checks of all records, which find damaged data before it is needed")
 	f.DurationVar(&s.tombstoneEvery, "tombstone-interval", 10*time.Minute,

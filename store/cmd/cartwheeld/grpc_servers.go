@@ -47,7 +47,9 @@ func listen(s settings, log *slog.Logger) (*grpcServers, error) {
 			return nil, errors.Join(err, g.closeUnusedListeners())
 		}
 		if i == 0 {
-			l = limitListener(l, &g.open, s.connectionsMax, log)
+			shared := limitListener(l, &g.open, s.connectionsMax, log)
+			shared.evicts = true // or idle clients would lock out a node that has restarted
+			l = shared
 		} else {
 			l = limitListener(l, new(atomic.Int64), s.adminDebugConnLimit, log)
 		}
@@ -69,6 +71,7 @@ func (s *grpcServers) closeUnusedListeners() (err error) {
 func (s *grpcServers) register(
 	n *node.Node, alive *health.Server, intercept []grpc.UnaryServerInterceptor, options []grpc.ServerOption,
 ) {
+	intercept = append(slices.Clone(intercept), trackCalls)
 	parts := []func(grpc.ServiceRegistrar){n.Register}
 	if len(s.listeners) > 1 {
 		parts = []func(grpc.ServiceRegistrar){n.RegisterServing, n.RegisterAdmin}

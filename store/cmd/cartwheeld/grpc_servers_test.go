@@ -1,13 +1,18 @@
 package main
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"cartwheel/store/client"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
 )
 
 // Operators can connect even if clients have used up the main port's connections.
@@ -47,6 +52,33 @@ func TestAdminPortServesWhileMainPortIsFull(t *testing.T) {
 	}
 	if err := stop(); err != nil {
 		t.Errorf("stop: %v", err)
+	}
+}
+
+func TestPeerConnectsWhileIdleClientsFillThePort(t *testing.T) {
+	address := freeAddress(t)
+	_, log := startDaemon(t, nil, append(singleNodeArgs(t, address, address), "--connections-max", "2")...)
+	dial := func() *grpc.ClientConn {
+		conn, err := rpc.Dial(address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		return conn
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+
+	for range 2 {
+		idle := storepb.NewKVClient(dial())
+		if _, err := idle.Ring(ctx, &storepb.RingRequest{}, grpc.WaitForReady(true)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	_, err := storepb.NewPeerClient(dial()).Ping(ctx, &storepb.PingRequest{From: "n1"}, grpc.WaitForReady(true))
+	if err != nil || !strings.Contains(log.String(), "there are too many") {
+		t.Errorf("got %v, want an answer from a full port:\n%s", err, log)
 	}
 }
 
