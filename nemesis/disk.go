@@ -89,7 +89,10 @@ var diskFaults = Kind{
 		asOptIn("simulated only: a node cannot open its database",
 			targetOne.faultMaker(harness.DiskBadManifest, withFixedDiskFault(harness.DiskFault{BadManifest: true}))),
 		asOptIn("simulated only: a restored and a wiped node meet before they reach the others",
-			targetTwo.faultMaker(harness.DiskDisaster, withFixedDiskFault(harness.DiskFault{Backup: true}))),
+			targetTwo.faultMaker(harness.DiskDisaster, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+				isBackup := r.IntN(3) == 0 // otherwise a snapshot, which serves without a confirmation
+				return harness.DiskFault{Backup: isBackup, Old: !isBackup}
+			}))),
 		asOptIn("reference store only: all disks are full",
 			targetAll.faultMaker(harness.DiskFullAll, withFixedDiskFault(harness.DiskFault{Full: true}))),
 	},

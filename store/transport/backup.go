@@ -49,7 +49,7 @@ func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*sto
 func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*storepb.RestoreReply, error) {
 	return runHandler(a.s, func() (*storepb.RestoreReply, error) {
 		keys, changed, err := a.s.restore(ctx, r)
-		if err != nil && changed > 0 { // the cause is not wrapped, because it may say that nothing has changed
+		if changed > 0 && store.Definite(err) { // wrapping it would say that nothing has changed
 			err = fmt.Errorf("stopped after changing %d records: %v", changed, err)
 		}
 		return &storepb.RestoreReply{Node: string(a.s.Self), Keys: uint64(keys), Changed: uint64(changed)}, err
