@@ -3,6 +3,7 @@ package reference
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -192,7 +193,8 @@ func mergeTypedSiblings(kind string, siblings []store.Sibling) (harness.Reading,
 		return singleValueReading(encodeElements(v.Elements()), err)
 	case CounterKeys:
 		v, err := crdt.DecodeCounter(live...)
-		return singleValueReading(strconv.FormatInt(v.Value(), 10), err)
+		sum, overflowErr := v.Value()
+		return singleValueReading(strconv.FormatInt(sum, 10), errors.Join(err, overflowErr))
 	}
 
 	v, err := crdt.DecodeRegister(live...)

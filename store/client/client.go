@@ -15,7 +15,6 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/clock"
-	"cartwheel/store/crdt"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
@@ -33,6 +32,11 @@ type Options struct {
 	Rand store.Rand
 	// Clock gives the timestamps of Register values. Default: the system clock.
 	Clock clock.Clock
+	// AuthorsDir is a directory in which clients keep their idle authors of counters, sets and
+	// carts. Without it, each run of a program adds up to 50 bytes to each value that it changes.
+	// Processes may share the directory. It may be deleted at any time, but must not be restored
+	// from a copy. Default: authors are kept in memory.
+	AuthorsDir string
 	// DialOptions are added to those that the store needs. Interceptors in them do not see the
 	// gets, puts and deletes of a ClientDriven client, which use streams (package callstream).
 	// Like other clients of gRPC this one connects through the proxy that HTTPS_PROXY names, except
@@ -61,13 +65,13 @@ type Client struct {
 	roundRobin     atomic.Uint64 // round-robin counter that selects the first connection to try
 	router         *router       // nil: ServerDriven
 	hedger         hedger
+	authors        authorPool
 	work           sync.WaitGroup // running calls, including reads that were slower than their hedge
 
 	direct, redirects, hedges, hedgeWins atomic.Uint64
 
-	mu      sync.Mutex // guards the fields below; never held during a wait
-	closed  bool
-	authors map[store.Key]crdt.Author
+	mu     sync.Mutex // guards closed; never held during a wait
+	closed bool
 }
 
 // Dial returns a client of the cluster that the addresses belong to. It does not wait for a
@@ -85,7 +89,7 @@ func Dial(o Options) (*Client, error) {
 		return err
 	}
 
-	c := &Client{opts: o.withDefaults(), close: closeAll}
+	c := &Client{opts: o.withDefaults(), authors: newAuthorPool(o.AuthorsDir), close: closeAll}
 	for _, address := range o.Addresses {
 		conn, err := rpc.DialFromOutside(address, o.DialOptions...)
 		if err != nil {
@@ -104,9 +108,10 @@ func Dial(o Options) (*Client, error) {
 // New returns a client that uses an existing connection. The caller closes it.
 func New(conn grpc.ClientConnInterface, o Options) *Client {
 	c := &Client{
-		opts:  o.withDefaults(),
-		conns: []grpc.ClientConnInterface{conn},
-		close: func() error { return nil },
+		opts:    o.withDefaults(),
+		conns:   []grpc.ClientConnInterface{conn},
+		authors: newAuthorPool(o.AuthorsDir),
+		close:   func() error { return nil },
 	}
 	return c.startRouting()
 }

@@ -2,18 +2,15 @@ package client
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 
 	"cartwheel/store"
 	"cartwheel/store/crdt"
-	"cartwheel/store/version"
 )
 
-// AuthorsMax is the number of keys for which a Client caches its [crdt.Author]. Beyond that it
-// clears the cache, and each value that it changes again grows by a few bytes.
-const AuthorsMax = 10_000
+// ErrOverflow is the error of a [Counter] whose sum does not fit in an int64.
+var ErrOverflow = crdt.ErrOverflow
 
 // ErrConflict is the error of [Only] if a key has different values.
 var ErrConflict = errors.New("values conflict")
@@ -140,19 +137,28 @@ type Counter struct {
 // Counter returns the counter under a key. It sends no request.
 func (c *Client) Counter(key store.Key) *Counter { return &Counter{c, key} }
 
-// Add adds n, which may be negative.
+// Add adds a number, which may be negative. It fails with ErrOverflow, and has no effect, if that
+// takes the sum that it reads out of range.
 func (n *Counter) Add(ctx context.Context, by int64) error {
 	return updateCRDT(ctx, n.c, n.key, crdt.DecodeCounter, func(
 		v crdt.Counter, author *crdt.Author,
 	) (crdt.Counter, error) {
-		return v.Add(author, by), nil
+		return v.Add(author, by)
 	})
 }
 
-// Value returns the sum.
+// Value returns the sum. If concurrent adds have together taken the sum out of range, it fails with
+// ErrOverflow until an add in the other direction brings the sum back.
 func (n *Counter) Value(ctx context.Context) (int64, error) {
 	v, err := readCRDT(ctx, n.c, n.key, crdt.DecodeCounter)
-	return v.Value(), err
+	if err != nil {
+		return 0, err
+	}
+	sum, err := v.Value()
+	if err != nil {
+		return 0, &Error{Op: "get", Key: n.key, Err: err, definite: true}
+	}
+	return sum, nil
 }
 
 // A Register is one value stored under one key, see [crdt.Register]. The last write wins, by the
@@ -219,9 +225,9 @@ type authoredValue interface {
 	Encode() []byte
 }
 
-// updateCRDT merges the siblings of a key, edits the result and writes it. It uses the client's
-// author for the key if the value has all changes of that author, and otherwise a new one. After a
-// write with an unknown outcome the author is not used again.
+// updateCRDT merges the siblings of a key, edits the result and writes it. It uses an idle
+// author of the key whose changes the value has, and otherwise a new one. After a write with an
+// unknown outcome the author is not used again.
 func updateCRDT[T authoredValue](
 	ctx context.Context,
 	c *Client,
@@ -229,7 +235,8 @@ func updateCRDT[T authoredValue](
 	decode func(...[]byte) (T, error),
 	edit func(T, *crdt.Author) (T, error),
 ) error {
-	before := c.takeAuthor(key)
+	// Take the author before the read. One that becomes idle later may be newer than the value.
+	before := c.authors.take(key, func(crdt.Author) bool { return true })
 	after := before
 	_, err := c.Update(ctx, key, func(live []store.Sibling) ([]byte, error) {
 		v, err := mergeSiblings(live, decode)
@@ -238,6 +245,11 @@ func updateCRDT[T authoredValue](
 		}
 		author := before
 		if !v.Knows(author) {
+			c.keepAuthor(key, author) // the read may be stale, so a later one may know the author
+			author = c.authors.take(key, v.Knows)
+			before, after = author, author
+		}
+		if author.Made == 0 {
 			if author, err = c.newAuthor(); err != nil {
 				return nil, err
 			}
@@ -256,34 +268,4 @@ func updateCRDT[T authoredValue](
 		c.keepAuthor(key, before)
 	}
 	return withShrinkAdvice[T](err)
-}
-
-// takeAuthor returns the author for a key and removes it, so that concurrent callers use new
-// authors.
-func (c *Client) takeAuthor(key store.Key) crdt.Author {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	a := c.authors[key]
-	delete(c.authors, key)
-	return a
-}
-
-func (c *Client) keepAuthor(key store.Key, a crdt.Author) {
-	if a.Made == 0 {
-		return
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.authors == nil || len(c.authors) >= AuthorsMax {
-		c.authors = map[store.Key]crdt.Author{}
-	}
-	c.authors[key] = a
-}
-
-func (c *Client) newAuthor() (crdt.Author, error) {
-	id, err := c.newWriteID()
-	return crdt.Author{ID: version.Actor{
-		Node:  binary.BigEndian.Uint64(id[:8]),
-		Epoch: uint64(binary.BigEndian.Uint32(id[8:])),
-	}}, err
 }

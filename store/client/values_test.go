@@ -13,7 +13,6 @@ import (
 	"pgregory.net/rapid"
 
 	"cartwheel/store"
-	"cartwheel/store/crdt"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -241,13 +240,6 @@ func TestClientChangesAKeyAsOneAuthor(t *testing.T) {
 
 	if got := len(s.replicas[0].Versions[0].Value); got > size+4 {
 		t.Errorf("the value took %d bytes, and %d after 50 changes", size, got)
-	}
-
-	for i := range AuthorsMax + 1 {
-		c.keepAuthor(store.Key(fmt.Sprint(i)), crdt.Author{Made: 1})
-	}
-	if len(c.authors) > AuthorsMax {
-		t.Errorf("remembers %d authors, want at most %d", len(c.authors), AuthorsMax)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -81,7 +82,7 @@ func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 
 	t.Run("counter", func(t *testing.T) {
 		checkMergeLaws(t, DecodeCounter, func(c Counter, author *Author, n int) Counter {
-			return c.Add(author, int64(n-2))
+			return mustAdd(t, c, author, int64(n-2))
 		})
 	})
 
@@ -148,15 +149,58 @@ func TestAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 	})
 }
 
+func mustAdd(t testing.TB, c Counter, a *Author, n int64) Counter {
+	t.Helper()
+	c, err := c.Add(a, n)
+	if err != nil {
+		t.Fatalf("add %d: %v", n, err)
+	}
+	return c
+}
+
+func wantSum(t *testing.T, c Counter, want int64) {
+	t.Helper()
+	if got, err := c.Value(); got != want || err != nil {
+		t.Errorf("got %d, %v; want %d", got, err, want)
+	}
+}
+
+func TestCounterDoesNotWrap(t *testing.T) {
+	for edge, step := range map[int64]int64{math.MaxInt64: 1, math.MinInt64: -1} {
+		a, b := author(1), author(2)
+		near := mustAdd(t, Counter{}, a, edge-2*step)
+		full := mustAdd(t, near, a, 2*step)
+		wantSum(t, full, edge)
+		if _, err := full.Add(a, step); !errors.Is(err, ErrOverflow) || !full.Knows(*a) {
+			t.Errorf("%d plus %d: got %v, want ErrOverflow and an unchanged author", edge, step, err)
+		}
+
+		over := full.Merge(mustAdd(t, near, b, 2*step))
+		if got, err := over.Value(); !errors.Is(err, ErrOverflow) {
+			t.Errorf("concurrent adds beyond %d: got %d, %v; want ErrOverflow", edge, got, err)
+		}
+		wantSum(t, mustAdd(t, mustAdd(t, over, b, -step), b, -step), edge)
+	}
+}
+
+func TestCounterPartMayExceedTheRangeOfTheSum(t *testing.T) {
+	up, down := author(1), author(2)
+	var c Counter
+	for range 3 {
+		c = mustAdd(t, mustAdd(t, c, up, math.MaxInt64), down, -math.MaxInt64)
+	}
+	wantSum(t, mustAdd(t, c, up, 7), 7)
+}
+
 func TestCounterCountsEachChangeOnce(t *testing.T) {
 	a, b := author(1), author(2)
-	one := Counter{}.Add(a, 5)
-	other := one.Add(b, -2)
-	one = one.Add(a, 1)
+	one := mustAdd(t, Counter{}, a, 5)
+	other := mustAdd(t, one, b, -2)
+	one = mustAdd(t, one, a, 1)
 	both := one.Merge(other).Merge(one)
-	if one.Value() != 6 || other.Value() != 3 || both.Value() != 4 {
-		t.Errorf("got %d, %d and together %d; want 6, 3 and 4", one.Value(), other.Value(), both.Value())
-	}
+	wantSum(t, one, 6)
+	wantSum(t, other, 3)
+	wantSum(t, both, 4)
 	if !both.Knows(*a) || other.Knows(*a) || both.Knows(*author(3)) {
 		t.Error("a copy knows an author whose last change it lacks, or does not know one whose it has")
 	}
@@ -217,7 +261,7 @@ func TestValuesOfAnotherKindAreNotMerged(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add(Cart{}.Add(author(1), "milk", 1).Encode())
-	f.Add(Counter{}.Add(author(1), -1).Encode())
+	f.Add(mustAdd(f, Counter{}, author(1), -1).Encode())
 	f.Add(Register{}.Set(author(1), []byte("x"), time.Unix(0, 1)).Encode())
 	f.Add(Set{}.Add(author(1), "a", "b").Remove("a").Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -229,7 +273,7 @@ func FuzzDecode(f *testing.F) {
 			}
 		}
 		if c, err := DecodeCounter(b); err == nil {
-			c.Value()
+			_, _ = c.Value()
 		}
 		if s, err := DecodeSet(b); err == nil {
 			s.Elements()

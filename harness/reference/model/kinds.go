@@ -3,7 +3,6 @@ package model
 import (
 	"context"
 	"fmt"
-	"math"
 	"slices"
 
 	"cartwheel/store"
@@ -118,7 +117,8 @@ func (e *episode) counterOps(kv *client.Client, key store.Key) crdtOps {
 		repair: v.Mend,
 		sum:    sumAmounts,
 		edit: func() crdtEdit {
-			n := pick[int64](e.randomSource, 0, 1, -1, 64, -1<<31, 1<<40, math.MaxInt64, math.MinInt64)
+			// The sum of an episode's 16 edits stays in range.
+			n := pick[int64](e.randomSource, 0, 1, -1, 64, -1<<31, 1<<40, 1<<58, -1<<58)
 			return crdtEdit{fmt.Sprintf("Add(%d)", n), func(ctx context.Context) error {
 				return v.Add(ctx, n)
 			}, []crdtAddition{{"sum", n}}, nil}

@@ -10,6 +10,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -64,6 +65,8 @@ type globalFlags struct {
 	tls              credentials.Files
 	tokenFile        string
 	dialOptions      []grpc.DialOption // options for tls and token
+
+	authorsDir string // see client.Options; empty if the user has no cache directory
 
 	adminPort int // port for operators on every member; 0: the port of its address
 
@@ -174,6 +177,11 @@ func (g *globalFlags) applyEnvironment(lookupEnv func(string) (string, bool)) er
 	if v, ok := lookupEnv("CARTWHEELCTL_MAP"); ok && v != "" && len(g.addressOverrides) == 0 {
 		g.addressOverrides = strings.Split(v, ",")
 	}
+	if cache, _ := lookupEnv("XDG_CACHE_HOME"); filepath.IsAbs(cache) {
+		g.authorsDir = filepath.Join(cache, "cartwheelctl", "authors")
+	} else if home, _ := lookupEnv("HOME"); home != "" {
+		g.authorsDir = filepath.Join(home, ".cache", "cartwheelctl", "authors")
+	}
 	if len(g.servers) == 0 {
 		g.servers = []string{firstListeningAddress(defaultServers)}
 	}
@@ -261,7 +269,7 @@ func optionalArg(name string) cobra.PositionalArgs {
 func (g *globalFlags) withClient(f func(*client.Client) error) error {
 	c, err := client.Dial(client.Options{
 		Addresses: g.servers, InOrder: true, Timeout: g.timeout,
-		DialOptions: g.dialOptions,
+		DialOptions: g.dialOptions, AuthorsDir: g.authorsDir,
 	})
 	if err != nil {
 		return err

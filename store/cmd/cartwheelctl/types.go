@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,6 +84,9 @@ func countersCommand(g *globalFlags) *cobra.Command {
 				if amount, err = strconv.ParseInt(args[0], 10, 64); err != nil || len(args) > 1 {
 					return fmt.Errorf("%w: %q is not one whole number", errUsage, strings.Join(args, " "))
 				}
+			}
+			if sign < 0 && amount == math.MinInt64 {
+				return fmt.Errorf("subtract %d: %w", amount, client.ErrOverflow)
 			}
 			return c.Counter(key).Add(cmd.Context(), sign*amount)
 		})

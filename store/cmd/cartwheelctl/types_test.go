@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 	"testing"
@@ -34,10 +35,34 @@ func TestCartSetAndCounterCommands(t *testing.T) {
 		{args: "counters subtract hits 5"},
 		{args: "counters show hits", want: "-4\n"},
 		{args: "counters add hits 1 2", code: 254},
+		{args: "counters subtract hits 9223372036854775805", code: 1},
+		{args: "counters subtract zero -- -9223372036854775808", code: 1},
+		{args: "counters show hits", want: "-4\n"},
 	} {
-		out, _, err := runCtl(t, append(strings.Fields(c.args), at...)...)
+		out, _, err := runCtl(t, slices.Concat(at, strings.Fields(c.args))...)
 		if out != c.want || exitCode(err) != c.code {
 			t.Errorf("%s: got %q, %v, want %q and code %d", c.args, out, err, c.want, c.code)
+		}
+	}
+}
+
+func TestCounterDoesNotGrowWithCommands(t *testing.T) {
+	at := startCluster(t)
+	for _, variable := range []string{"HOME", "XDG_CACHE_HOME"} {
+		environ := []string{variable + "=" + t.TempDir()}
+		var sizes []int
+		for range 5 {
+			args := slices.Concat(at, []string{"counters", "add", variable})
+			if err := run(t.Context(), args, environ, io.Discard, io.Discard); err != nil {
+				t.Fatal(err)
+			}
+			value, _, _ := runCtl(t, append([]string{"get", variable}, at...)...)
+			sizes = append(sizes, len(value))
+		}
+
+		sum, _, err := runCtl(t, append([]string{"counters", "show", variable}, at...)...)
+		if sum != "5\n" || len(slices.Compact(sizes)) != 1 {
+			t.Errorf("with %s: got %q, %v and the sizes %v; want 5 and one size", variable, sum, err, sizes)
 		}
 	}
 }

@@ -1,0 +1,146 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"cartwheel/store"
+	"cartwheel/store/crdt"
+	"cartwheel/store/version"
+)
+
+func anyAuthor(crdt.Author) bool { return true }
+
+// counterParts returns how many authors have changed the counter that a client reads, and its sum.
+func counterParts(t *testing.T, c *Client) (authors int, sum int64) {
+	t.Helper()
+	v, err := readCRDT(t.Context(), c, "k", crdt.DecodeCounter)
+	parts, decodeErr := version.DecodeSet(v.Encode()[1:])
+	sum, sumErr := v.Value()
+	if err := errors.Join(err, decodeErr, sumErr); err != nil {
+		t.Fatal(err)
+	}
+	return len(parts.Vector), sum
+}
+
+func TestCounterGrowsWithConcurrentWritersOnly(t *testing.T) {
+	for name, dir := range map[string]string{"one client": "", "a client for each add": t.TempDir()} {
+		synctest.Test(t, func(t *testing.T) {
+			s := &replicatedStore{replicas: make([]version.Set, 1), draw: func(n int) int { return n - 1 }}
+			var mu sync.Mutex
+			slow := &fakeConn{f: func(ctx context.Context, args, reply any) error {
+				time.Sleep(time.Millisecond) // so that all calls overlap
+				mu.Lock()
+				defer mu.Unlock()
+				return s.conn().f(ctx, args, reply)
+			}}
+
+			shared := New(slow, Options{})
+			for range 25 {
+				var adds sync.WaitGroup
+				for range 8 {
+					c := shared
+					if dir != "" {
+						c = New(slow, Options{AuthorsDir: dir})
+					}
+					adds.Go(func() { _ = c.Counter("k").Add(t.Context(), 1) }) // the sum shows a failure
+				}
+				adds.Wait()
+			}
+			if authors, sum := counterParts(t, shared); authors != 8 || sum != 200 {
+				t.Errorf("%s: got %d authors and the sum %d, want 8 and 200", name, authors, sum)
+			}
+		})
+	}
+}
+
+func TestCounterDoesNotGrowWithStaleReads(t *testing.T) {
+	at := 0
+	s := &replicatedStore{replicas: make([]version.Set, 2), draw: func(n int) int {
+		if n == 2 {
+			return at
+		}
+		return n - 1
+	}}
+	c := New(s.conn(), Options{})
+	for i := range 20 {
+		at = i % 2
+		if err := c.Counter("k").Add(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	s.syncReplicas(true)
+	if authors, sum := counterParts(t, c); authors != 2 || sum != 20 {
+		t.Errorf("got %d authors and the sum %d, want 2 and 20", authors, sum)
+	}
+}
+
+func TestCounterRefusesOverflow(t *testing.T) {
+	n := faultFreeClient().Counter("k")
+	if err := n.Add(t.Context(), math.MaxInt64); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.Add(t.Context(), 1); !errors.Is(err, ErrOverflow) || !Definite(err) {
+		t.Errorf("got %v, want a definite ErrOverflow", err)
+	}
+	if got, err := n.Value(t.Context()); got != math.MaxInt64 || err != nil {
+		t.Errorf("got %d, %v; want the largest int64", got, err)
+	}
+}
+
+func TestAuthorPoolHandsAnAuthorOutOnce(t *testing.T) {
+	want := crdt.Author{ID: version.Actor{Node: math.MaxUint64, Epoch: 0xab}, Made: 12}
+	for _, dir := range []string{"", t.TempDir()} {
+		pool := newAuthorPool(dir)
+		pool.keep("k", want)
+		if got := pool.take("other", anyAuthor); got.Made > 0 {
+			t.Errorf("%T: got %v for another key, want none", pool, got)
+		}
+
+		var winners atomic.Int32
+		var takers sync.WaitGroup
+		for range 8 {
+			takers.Go(func() {
+				if pool.take("k", anyAuthor) == want {
+					winners.Add(1)
+				}
+			})
+		}
+		if takers.Wait(); winners.Load() != 1 {
+			t.Errorf("%T: %d calls got the author, want 1", pool, winners.Load())
+		}
+	}
+}
+
+func TestAuthorPoolIsLimited(t *testing.T) {
+	for _, dir := range []string{"", t.TempDir()} {
+		pool := newAuthorPool(dir)
+		for i := range AuthorsMax + 1 {
+			pool.keep(store.Key(fmt.Sprint(i)), crdt.Author{Made: 1})
+		}
+		pool.take("other", anyAuthor)
+		if got := pool.take("0", anyAuthor); got.Made > 0 {
+			t.Errorf("%T: got %v, want the first author to be forgotten", pool, got)
+		}
+	}
+}
+
+func TestAuthorsDirOffersNothingInACopy(t *testing.T) {
+	dir, copied := t.TempDir(), t.TempDir()
+	newAuthorPool(dir).keep("k", crdt.Author{Made: 1})
+	if err := os.CopyFS(copied, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	if got := newAuthorPool(copied).take("k", anyAuthor); got.Made > 0 {
+		t.Errorf("got %v, want none", got)
+	}
+}
