@@ -152,8 +152,8 @@ func TestStoredTextStaysText(t *testing.T) {
 		}
 	}
 
-	if out, _, err := runCtl(t, append([]string{"get", text}, at...)...); out != text+"\n" {
-		t.Errorf("a script got %q, %v; want %q", out, err, text+"\n")
+	if out, _, err := runCtl(t, append([]string{"get", text}, at...)...); out != text {
+		t.Errorf("a script got %q, %v; want %q", out, err, text)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 		t.Errorf("got %q, want the siblings 'eggs' and 'milk bread'", got)
 	}
 	do("put", "cart:1", "all", "--merge", "-w", "3")
-	if got := do("get", "cart:1"); got != "all\n" {
+	if got := do("get", "cart:1"); got != "all" {
 		t.Errorf("got %q, want the value 'all'", got)
 	}
 	expect(do("replicas", "cart:1"), "all 3 owners agree", "owner", "n3")

@@ -34,9 +34,13 @@ func getCommand(g *globalFlags) *cobra.Command {
 			}
 
 			res, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
-				for _, s := range res.Siblings {
-					if !s.Tombstone {
-						fmt.Fprintln(g.rawStdout, string(s.Value))
+				live, end := client.Live(res.Siblings), ""
+				if g.isTerminal || len(live) > 1 {
+					end = "\n"
+				}
+				for _, s := range live {
+					if _, err := fmt.Fprintf(g.rawStdout, "%s%s", s.Value, end); err != nil {
+						return fmt.Errorf("print the value: %w", err)
 					}
 				}
 				if len(res.Siblings) > 1 {

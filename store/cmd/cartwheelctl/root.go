@@ -50,11 +50,11 @@ func firstListeningAddress(addresses []string) string {
 // errUsage is the error of a wrong command line.
 var errUsage = errors.New("wrong usage")
 
-// errPartlyDone is the error of a command that has failed after it changed something.
-var errPartlyDone = errors.New("only partly done")
-
 // errNoValue is the error of a read that found no value.
 var errNoValue = errors.New("no value")
+
+// errPartlyDone is the error of a command that failed after it had changed something.
+var errPartlyDone = errors.New("partly done")
 
 // globalFlags are the flags that all commands have.
 type globalFlags struct {
@@ -70,14 +70,15 @@ type globalFlags struct {
 
 	adminPort int // port for operators on every member; 0: the port of its address
 
-	rawStdout io.Writer // standard output for a value, which scripts need unchanged
+	rawStdout  io.Writer // standard output for a value, which scripts need unchanged
+	isTerminal bool      // of standard output
 }
 
 // run runs the command line.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
 	g := &globalFlags{rawStdout: stdout}
 	if f, ok := stdout.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		g.rawStdout = plaintext.NewEscapingWriter(stdout)
+		g.rawStdout, g.isTerminal = plaintext.NewEscapingWriter(stdout), true
 	}
 	cmd := rootCommand(g, environ)
 	cmd.SetArgs(args)
@@ -91,7 +92,7 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 		Use:   "cartwheelctl",
 		Short: "Read, write and inspect a cluster of the store",
 		Long: "Read, write and inspect a cluster of the store.\n\n" +
-			"Exit codes: 0 done, 1 failed and changed nothing, 2 partly done or with an unknown outcome, 254 wrong usage.",
+			"Exit codes: 0 done, 1 nothing has changed, 2 partly done or of unknown outcome, 254 wrong usage.",
 		Version:           build.Version(),
 		SilenceUsage:      true,
 		SilenceErrors:     true,

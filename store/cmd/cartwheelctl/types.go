@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -22,20 +23,7 @@ func cartsCommand(g *globalFlags) *cobra.Command {
 		g.changeValueCommand("add KEY ITEM[=QUANTITY]...", "Add items to a cart", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
-			for _, arg := range args {
-				item, quantity := arg, 1
-				if i := strings.LastIndex(arg, "="); i >= 0 {
-					n, err := strconv.Atoi(arg[i+1:])
-					if err != nil {
-						return fmt.Errorf("%w: %q is not of the form ITEM=QUANTITY", errUsage, arg)
-					}
-					item, quantity = arg[:i], n
-				}
-				if err := c.Cart(key).Add(cmd.Context(), item, quantity); err != nil {
-					return fmt.Errorf("%s: %w", item, err)
-				}
-			}
-			return nil
+			return addCartItems(cmd.Context(), c.Cart(key), args)
 		}), g.changeValueCommand("remove KEY ITEM...", "Remove items from a cart, whatever their quantities",
 			2, func(cmd *cobra.Command, c *client.Client, key store.Key, args []string) error {
 				return c.Cart(key).RemoveItems(cmd.Context(), args...)
@@ -49,6 +37,30 @@ func cartsCommand(g *globalFlags) *cobra.Command {
 			}
 			return items, rows, err
 		}))
+}
+
+// addCartItems adds arguments of the form ITEM[=QUANTITY] to a cart, one write for each.
+func addCartItems(ctx context.Context, cart *client.Cart, args []string) error {
+	items, quantities := slices.Clone(args), slices.Repeat([]int{1}, len(args))
+	for i, arg := range args {
+		if item, quantity, found := strings.CutLast(arg, "="); found {
+			n, err := strconv.Atoi(quantity)
+			if err != nil {
+				return fmt.Errorf("%w: %q is not of the form ITEM=QUANTITY", errUsage, arg)
+			}
+			items[i], quantities[i] = item, n
+		}
+	}
+
+	for i, item := range items {
+		switch err := cart.Add(ctx, item, quantities[i]); {
+		case err != nil && i > 0:
+			return fmt.Errorf("%w: added %q, but stopped at %s: %w", errPartlyDone, items[:i], item, err)
+		case err != nil:
+			return fmt.Errorf("%s: %w", item, err)
+		}
+	}
+	return nil
 }
 
 func setsCommand(g *globalFlags) *cobra.Command {

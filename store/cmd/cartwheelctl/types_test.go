@@ -24,6 +24,9 @@ func TestCartSetAndCounterCommands(t *testing.T) {
 		{args: "carts show cart:1 --json", want: "{\n  \"a=b\": 3,\n  \"milk\": 3\n}\n"},
 		{args: "carts add cart:1 milk=many", code: 254},
 		{args: "carts add cart:1 milk=0", code: 1},
+		{args: "carts add cart:2 eggs milk=many", code: 254},
+		{args: "carts add cart:2 tea milk=0 jam", code: 2},
+		{args: "carts show cart:2", want: "ITEM  QUANTITY\ntea   1\n"},
 		{args: "carts add cart:1", code: 254},
 		{args: "carts empty cart:1", code: 254},
 		{args: "sets show tags --json", want: "[]\n"},
@@ -80,7 +83,7 @@ func TestValueComesFromStandardInput(t *testing.T) {
 	if err := put([]byte("two\nlines")); err != nil {
 		t.Fatal(err)
 	}
-	if out, _, err := runCtl(t, append([]string{"get", "k"}, at...)...); out != "two\nlines\n" {
+	if out, _, err := runCtl(t, append([]string{"get", "k"}, at...)...); out != "two\nlines" {
 		t.Errorf("got %q, %v; want both lines of the input", out, err)
 	}
 	if err := put(make([]byte, 2*store.ValueSizeBytesMax)); exitCode(err) != 1 ||
