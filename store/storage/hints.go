@@ -45,9 +45,12 @@ func (r *Replica) HintTargets(ctx context.Context) ([]admin.HintStat, error) {
 	return r.ledger.statsByTarget(), nil
 }
 
+// hintPageBytes is the size at which a page of hints is full.
+const hintPageBytes = 4 << 20
+
 // NextHints returns up to limit hints for a target, ordered by partition and key, that come after
 // the given cursor. It also returns the cursor for the next call, or nil if there are no more
-// hints.
+// hints. A page of large hints has fewer than limit.
 //
 // Damaged hints are left out and set aside, so that they do not block others. The error then wraps
 // store.ErrCorrupt, and the returned hints are still valid.
@@ -72,7 +75,11 @@ func (r *Replica) NextHints(
 	}
 
 	var damageErr error
-	for _, h := range entries {
+	sizeBytes := 0
+	for i, h := range entries {
+		if sizeBytes >= hintPageBytes {
+			return hints, entries[i-1].Cursor(), damageErr
+		}
 		at := hintKey(h.Partition, h.Key, h.Target)
 		b, ok, err := r.hints.Get(at)
 		if err != nil {
@@ -88,7 +95,7 @@ func (r *Replica) NextHints(
 			continue
 		}
 		h.Set = rec.set
-		hints = append(hints, h)
+		hints, sizeBytes = append(hints, h), sizeBytes+len(b)
 	}
 	return hints, next, damageErr
 }

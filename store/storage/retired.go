@@ -81,8 +81,8 @@ func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []
 }
 
 // Prune removes entries from the vectors of the node's own records, if they are still retired, and
-// keeps them aside for Recall. It writes records and leaves in one batch. The keys must ascend. It
-// returns the number of removed entries.
+// keeps them aside for Recall. It writes a record and its leaf in one batch. The keys must ascend.
+// It returns the number of removed entries.
 //
 // The caller must know that all owners had these entries, and that no node has an older version of
 // their actors (see package reap).
@@ -118,6 +118,13 @@ func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) 
 		b.setListEntry(p, k.Key, rec)
 		leaves = append(leaves, leafUpdate{key: k.Key, sum: leafSum(k.Key, rec)})
 		count += len(entries)
+
+		if b.sizeBytes >= r.opts.BatchBytes {
+			if err := r.writeWithLeaves(&b, p, leaves); err != nil {
+				return 0, err
+			}
+			b, leaves = Batch{}, nil
+		}
 	}
 	return count, r.writeWithLeaves(&b, p, leaves)
 }

@@ -42,6 +42,15 @@ func withRetiredActors(t *testing.T, key store.Key) (r *Replica, seen []version.
 	return r, seen
 }
 
+func TestPruneWritesFullBatchesAtOnce(t *testing.T) {
+	r, seen := withRetiredActors(t, "k")
+	r.opts.BatchBytes = 1
+	count, err := r.Prune(t.Context(), partitionOf("k"), retiredOf(t, r, "k", 1))
+	if got := mustGet(t, r, "k"); count != 3 || err != nil || len(got.Vector) != 1 || !got.HasWrite(writeID(3)) {
+		t.Errorf("pruned %d, %v, and left %v of %v; want 3, and the last write", count, err, got, seen[3])
+	}
+}
+
 // All actors except the current one are retired. Only records with long enough vectors are listed.
 func TestRetiredActorsAreListed(t *testing.T) {
 	r, seen := withRetiredActors(t, "k")

@@ -89,7 +89,15 @@ func (t *Transfers) handOverSegments(
 	slices.Sort(keys)
 	for batch := range slices.Chunk(keys, t.opts.Batch) {
 		var states []storage.State
+		sizeBytes := 0
 		for _, k := range batch {
+			if sizeBytes >= t.opts.BatchBytes {
+				if err := t.sendRecords(ctx, j, states); err != nil {
+					return err
+				}
+				states, sizeBytes = nil, 0
+			}
+
 			state, err := t.opts.Local.State(ctx, j.partition, k)
 			if errors.Is(err, store.ErrCorrupt) {
 				t.log.Error("a record that another node owns cannot be read; it stays here",
@@ -101,7 +109,7 @@ func (t *Transfers) handOverSegments(
 				return err
 			}
 			if !state.Set.IsZero() {
-				states = append(states, state)
+				states, sizeBytes = append(states, state), sizeBytes+len(k)+state.Set.EstimateSizeBytes()
 			}
 		}
 
@@ -115,27 +123,23 @@ func (t *Transfers) handOverSegments(
 // messageSizeBytesMax limits the size of one message, unless a single record is larger.
 const messageSizeBytesMax = 1 << 20
 
-// sendRecords sends records to a node, in messages of limited size.
+// sendRecords sends records to a node, in one message.
 func (t *Transfers) sendRecords(ctx context.Context, j partitionJob, states []storage.State) error {
-	for len(states) > 0 {
-		count, size := 0, 0
-		for count < len(states) && (count == 0 || size < t.opts.BatchBytes) {
-			size += len(states[count].Key) + len(states[count].Set.Encode())
-			count++
-		}
-		rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
-		err := t.opts.Peers.HandOver(rctx, j.peer, j.partition, states[:count])
-		cancel()
-		if err != nil {
-			return fmt.Errorf("to %s: %w", j.peer, err)
-		}
-		t.handed.Add(uint64(count))
-		states = states[count:]
-		if err := t.throttle(ctx, size); err != nil {
-			return err
-		}
+	if len(states) == 0 {
+		return nil
 	}
-	return nil
+	rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
+	defer cancel()
+	if err := t.opts.Peers.HandOver(rctx, j.peer, j.partition, states); err != nil {
+		return fmt.Errorf("to %s: %w", j.peer, err)
+	}
+	t.handed.Add(uint64(len(states)))
+
+	size := 0
+	for _, s := range states {
+		size += len(s.Key) + s.Set.EstimateSizeBytes()
+	}
+	return t.throttle(ctx, size)
 }
 
 // dropUnownedPartitions deletes the records of partitions that this node does not own, once all

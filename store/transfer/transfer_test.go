@@ -29,6 +29,8 @@ type testCluster struct {
 	h       transition.History // shared by all nodes
 	fetched map[store.NodeID]int
 	handed  map[store.NodeID]int
+
+	mostHandedAtOnce int // records
 }
 
 func (c *testCluster) Now() transition.History { return c.h }
@@ -99,6 +101,7 @@ func (dp directPeers) HandOver(ctx context.Context, to store.NodeID, p ring.Part
 		return err
 	}
 	dp.w.handed[to] += len(states)
+	dp.w.mostHandedAtOnce = max(dp.w.mostHandedAtOnce, len(states))
 	_, err = d.MergeAll(ctx, p, states)
 	return err
 }
@@ -423,6 +426,26 @@ func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 				t.Fatalf("%s has lost %q", n, k)
 			}
 		}
+	}
+}
+
+func TestLargeRecordsAreHandedOverOneByOne(t *testing.T) {
+	c := newTestCluster(t)
+	for _, k := range keys("only here ", 20) {
+		c.put("n4", k, "")
+	}
+
+	var err error
+	if c.h, err = c.h.Abort("n1", 3); err != nil {
+		t.Fatal(err)
+	}
+	c.settle()
+
+	n4 := c.start("n4")
+	n4.opts.BatchBytes = 1
+	if err := n4.dropUnownedPartitions(t.Context()); err != nil || c.handed["n1"] != 20 || c.mostHandedAtOnce != 1 {
+		t.Errorf("got %v and %d records, up to %d at once; want 20, one by one",
+			err, c.handed["n1"], c.mostHandedAtOnce)
 	}
 }
 
