@@ -14,8 +14,8 @@ const (
 	ValueSizeBytesMax = 1 << 20
 	// size of all siblings of a key at which a node logs a warning
 	ObjectSizeBytesWarn = 5 << 20
-	// size of all siblings at which the coordinator refuses puts that would add one
-	ObjectSizeBytesMax = 50 << 20
+	// size of all siblings at which the coordinator refuses puts that would enlarge them
+	ObjectSizeBytesMax = 16 << 20
 	SiblingsWarn       = 25 // number of siblings at which a node logs a warning
 	// number of siblings at which the coordinator refuses puts that would add one
 	SiblingsMax = 100

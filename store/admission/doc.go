@@ -1,5 +1,5 @@
 // Package admission implements admission control: it throttles background work so that it does not
-// slow down client requests.
+// slow down client requests, and refuses large data that does not fit in [Memory].
 //
 // Background work is hinted handoff, transfers, anti-entropy, Merkle tree checks and tombstone
 // scans. It acquires permits, called slices, from a [Gate]. Background data that arrives from

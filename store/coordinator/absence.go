@@ -18,13 +18,14 @@ func (r *readRequest) noteOwnerResponse(resp replicaResponse) {
 	case resp.hintFor() != "":
 	case resp.err == nil:
 		r.intactOwnerAnswers++
-	case errors.Is(resp.err, store.ErrReadOnly), errors.Is(resp.err, store.ErrWrongRing):
+	case errors.Is(resp.err, store.ErrReadOnly), errors.Is(resp.err, store.ErrWrongRing),
+		errors.Is(resp.err, store.ErrOverloaded):
 		r.fencedOwner = resp.node
 	}
 }
 
 // awaitAbsenceConfirmed waits for further answers while the read has found no value, and may still
-// find one. It fails if the read has found nothing, but a fenced owner may have the key.
+// find one. It fails if the read has found nothing, but an owner withholds its data.
 func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
 	// Last resorts count toward a basic quorum, although fallback nodes have the newer writes.
 	isPremature := r.options.NotFound == store.NotFoundBasicQuorum &&
@@ -38,7 +39,7 @@ func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
 	}
 
 	if r.mayBeFenced() {
-		return fmt.Errorf("found nothing, but the fenced data of %s may have the key: %w",
+		return fmt.Errorf("found nothing, but %s is fenced or overloaded, and may have the key: %w",
 			r.fencedOwner, r.report.quorumError(0))
 	}
 	return nil

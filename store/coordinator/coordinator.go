@@ -72,6 +72,22 @@ func (c *Coordinator) admitRequest() error {
 	return nil
 }
 
+// admitSize keeps memory for a request that adds valueBytes to a key with n replicas. The caller
+// may release it at the reply, because the heap shows the copies that live longer.
+func (c *Coordinator) admitSize(key store.Key, valueBytes, n int) (release func(), err error) {
+	if release, err = c.opts.Memory.Admit(n * (c.opts.Memory.LastSize(key) + valueBytes)); err != nil {
+		c.stats.refused.Add(1)
+		return nil, fmt.Errorf("coordinator: %w", err)
+	}
+	return release, nil
+}
+
+// checkSize fails if there is no memory to go on with an answer that has sizeBytes of a key.
+func (c *Coordinator) checkSize(key store.Key, sizeBytes int) error {
+	c.opts.Memory.NoteSize(key, sizeBytes)
+	return c.opts.Memory.Check(sizeBytes)
+}
+
 // runInBackground runs f in the background. It may only be called between a request's admitRequest
 // and releaseRequest.
 func (c *Coordinator) runInBackground(f func()) {

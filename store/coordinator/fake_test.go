@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/admission"
 	"cartwheel/store/coordinator"
 	"cartwheel/store/placement"
 	"cartwheel/store/ring"
@@ -68,6 +70,11 @@ const key = store.Key("cart:1")
 // withCluster runs f in a new cluster. self is the coordinator's position in the preference list.
 func withCluster(t *testing.T, self int, f func(t *testing.T, c *testCluster)) {
 	t.Helper()
+	withClusterAndMemory(t, self, math.MaxInt64, f)
+}
+
+func withClusterAndMemory(t *testing.T, self int, memoryBytes int64, f func(t *testing.T, c *testCluster)) {
+	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var members []store.Member
 		for i := 1; i <= 5; i++ {
@@ -98,7 +105,8 @@ func withCluster(t *testing.T, self int, f func(t *testing.T, c *testCluster)) {
 		c.c, err = coordinator.New(coordinator.Options{
 			Self: c.self, Placement: c.placement, Replicas: layout.Replicas(), Local: fakeDisk{c},
 			Peers: fakePeers{c}, Detector: c, InFlight: 8, ObjectBuffer: true,
-			Now: func() time.Duration { return time.Since(c.began) },
+			Memory: admission.NewMemory(memoryBytes),
+			Now:    func() time.Duration { return time.Since(c.began) },
 			Keys: func(
 				_ context.Context, _ transition.Stamp, of store.NodeID, want storage.KeyRange,
 			) (storage.KeyPage, error) {

@@ -78,7 +78,10 @@ func (c *Coordinator) forward(
 	for _, n := range to {
 		res, err := c.opts.Peers.Forward(ctx, n, w)
 		if err == nil {
-			return res, nil
+			if err = c.checkSize(w.Key, siblingBytes(res.Siblings)); err == nil {
+				return res, nil
+			}
+			err = fmt.Errorf("dropped the reply: %v", err) // not wrapped: it would pass for a refusal
 		}
 		err = fmt.Errorf("forward: %w", err)
 		var missed *store.QuorumError
@@ -98,6 +101,13 @@ func (c *Coordinator) forward(
 		return store.WriteResult{}, fmt.Errorf("nobody to coordinate it is up: %w", rep.quorumError(0))
 	}
 	return store.WriteResult{}, fmt.Errorf("%w: %w", rep.quorumError(0), refusals)
+}
+
+func siblingBytes(siblings []store.Sibling) (n int) {
+	for _, s := range siblings {
+		n += len(s.Value)
+	}
+	return n
 }
 
 // isFinalRefusal reports whether every other coordinator would return the same error.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/admission"
 	"cartwheel/store/clock"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
@@ -108,6 +109,7 @@ type Options struct {
 	// limit on concurrent requests, including their background work; further requests are refused;
 	// default 1024
 	InFlight int
+	Memory   *admission.Memory // refuses large values and answers while memory is short; default no limit
 
 	Now    func() time.Duration // monotonic clock for round-trip times; required
 	Clock  clock.Clock          // used to expire versions; default clock.System

@@ -28,6 +28,13 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOption
 		return store.ReadResult{}, err
 	}
 
+	releaseMemory, err := c.admitSize(key, 0, o.N)
+	if err != nil {
+		release()
+		return store.ReadResult{}, err
+	}
+	defer releaseMemory()
+
 	count := c.stats.gets.Add(1)
 	ctx, cancel := withOptionalTimeout(ctx, o.Timeout)
 	defer cancel()
@@ -155,6 +162,11 @@ func (r *readRequest) send(req replicaRequest) (out replicaResponse) {
 		out.set, out.err = r.c.opts.Local.Get(ctx, r.partition, r.key)
 	} else {
 		out.set, out.err = r.c.opts.Peers.Get(ctx, r.stamp, req.node, r.key)
+	}
+	if !out.set.IsZero() {
+		if err := r.c.checkSize(r.key, out.set.EstimateSizeBytes()); err != nil {
+			return replicaResponse{err: err}
+		}
 	}
 	out.pruned = r.recallPrunedEntries(ctx, req.node, out.set)
 	return out

@@ -53,6 +53,13 @@ func (c *Coordinator) write(ctx context.Context, w store.Write, forwarded bool) 
 		return store.WriteResult{}, err
 	}
 
+	releaseMemory, err := c.admitSize(w.Key, len(w.Value), w.Options.N)
+	if err != nil {
+		release()
+		return store.WriteResult{}, err
+	}
+	defer releaseMemory()
+
 	ctx, cancel := withOptionalTimeout(ctx, w.Options.Timeout)
 	defer cancel()
 
@@ -216,6 +223,7 @@ func (r *writeRequest) storeLocally(ctx context.Context, w store.Write, past ver
 func (r *writeRequest) replicate(own replicaRequest, state version.Set) {
 	r.localWriteInProgress = true
 	r.state = state
+	r.c.opts.Memory.NoteSize(r.key, state.EstimateSizeBytes())
 	r.report.sent++
 	r.plan.addSentStep(own)
 

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/store"
+	"cartwheel/store/admission"
 	"cartwheel/store/clock"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
@@ -84,6 +85,8 @@ type Config struct {
 	// age at which a tombstone may be deleted, by the nodes' clocks; default 0
 	TombstoneGrace time.Duration
 	InFlight       int // requests that the node coordinates at the same time; default 1024
+
+	Memory *admission.Memory // refuses work on large data while memory is short; default no limit
 
 	// AdmissionTarget limits the 99th percentile of the latency of client reads and writes on this
 	// node's disk. Above it, background work slows down; default 50ms (paper, section 6.5);

@@ -45,6 +45,7 @@ func (n *Node) openDisk() (err error) {
 		PageKeys:          c.BatchKeys,
 		BatchBytes:        c.BatchBytes,
 		Admit:             n.admission.Of(admission.Rebuild),
+		CheckMemory:       c.Memory.Check,
 		OnStall:           n.admission.Stalled,
 		HasPeers:          true,
 		OnDamage:          c.OnDamage,

@@ -140,6 +140,7 @@ func (n *Node) start() error {
 		HedgeAfter:     c.ReplicaTimeout / 40,
 		StragglerWait:  c.StragglerWait,
 		InFlight:       c.InFlight,
+		Memory:         c.Memory,
 		Now:            c.Now,
 		Clock:          n.clocks,
 		Logger:         c.Logger,

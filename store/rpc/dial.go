@@ -24,6 +24,10 @@ import (
 // largest size fits.
 const MessageSizeBytesMax = 128 << 20
 
+// RequestSizeBytesMax is the limit for a message from a client or an operator. The largest value
+// fits with its key and context.
+const RequestSizeBytesMax = 2 * store.ValueSizeBytesMax
+
 // Flow control windows: how much data may be in flight to a reader that is not reading. They are
 // fixed, because gRPC would otherwise send a ping after nearly every message to estimate the
 // bandwidth.

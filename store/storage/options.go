@@ -58,6 +58,9 @@ type Options struct {
 	// Admit waits until background work on sizeBytes bytes may go on, or returns the error of ctx;
 	// default: no wait.
 	Admit func(ctx context.Context, sizeBytes int) error
+	// CheckMemory is called with the size of a record that has been read or has arrived. Its
+	// error fails the operation, which then has no effect; default none.
+	CheckMemory func(sizeBytes int) error
 	// OnStall is called when an engine starts and stops holding up writes. It must not block or
 	// use the replica; default none.
 	OnStall func(begins bool)
@@ -94,6 +97,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.OnChange == nil {
 		o.OnChange = func() {}
+	}
+	if o.CheckMemory == nil {
+		o.CheckMemory = func(int) error { return nil }
 	}
 	if o.Wrap == nil {
 		o.Wrap = func(kv KV) KV { return kv }

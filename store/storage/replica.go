@@ -361,6 +361,9 @@ func (r *Replica) loadOwnRecord(p ring.Partition, key store.Key) (c keyCopies, e
 	case err == nil && c.ownBytes > 0 && r.quarantine.hasUnmodified(p, key):
 		err = r.endQuarantine(p, key, c.own)
 	}
+	if err == nil {
+		err = r.opts.CheckMemory(c.ownBytes)
+	}
 	c.damaged = r.quarantine.has(p, key)
 	return c, err
 }
@@ -398,6 +401,9 @@ func (r *Replica) loadHints(p ring.Partition, key store.Key) (held []storedHint,
 
 	prefix := hintKeyPrefix(p, key)
 	if err := scanPrefix(r.hints, prefix, func(at, b []byte) error {
+		if err := r.opts.CheckMemory(len(b)); err != nil {
+			return err
+		}
 		rec, err := r.decodeOrReport(at, b)
 		held = append(held, storedHint{store.NodeID(at[len(prefix):]), rec, len(at) + len(b)})
 		return err

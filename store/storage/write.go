@@ -36,10 +36,10 @@ type Write struct {
 // disk by then, unless w.Buffered is set.
 //
 // A retry whose WriteID the node already has is not written again. A put that supersedes nothing
-// fails with store.ErrSiblings if the key has store.SiblingsMax versions that have not expired,
-// and with store.ErrTooLarge if its values reach store.ObjectSizeBytesMax. A put to a crowded key
-// removes the expired versions. A hint fails with store.ErrOverloaded if there is no room. The
-// error is a *WriteError if the put may have been stored nevertheless.
+// fails with store.ErrSiblings if the key has store.SiblingsMax versions that have not expired. A
+// put that makes the values grow beyond store.ObjectSizeBytesMax fails with store.ErrTooLarge. A
+// put to a crowded key removes the expired versions. A hint fails with store.ErrOverloaded if there
+// is no room. The error is a *WriteError if the put may have been stored nevertheless.
 func (r *Replica) Put(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w Write,
 ) (version.Set, error) {
@@ -133,18 +133,24 @@ func (r *Replica) put(
 	return shown, nil
 }
 
-// checkKeyGrowthLimits refuses a put that only adds to a key that is already too large. A put that
-// supersedes something is allowed, because that is how a client makes the key smaller.
+// checkKeyGrowthLimits refuses a put that makes a key grow beyond a limit. A put that supersedes at
+// least as much as it adds is allowed, because that is how a client makes the key smaller.
 func checkKeyGrowthLimits(before version.Set, w Write) error {
+	size := len(w.Value)
+	for _, v := range before.Versions {
+		if !w.Past.Covers(v.Dot) {
+			size += len(v.Value)
+		}
+	}
+	if size > max(store.ObjectSizeBytesMax, valueBytes(before)) {
+		return fmt.Errorf("%d bytes in all siblings, %d at most: %w", size, store.ObjectSizeBytesMax, store.ErrTooLarge)
+	}
+
 	if supersedesAny(w.Past, before) {
 		return nil
 	}
 	if n := len(before.Versions); n >= store.SiblingsMax {
 		return fmt.Errorf("%d versions: %w", n, store.ErrSiblings)
-	}
-	if n := valueBytes(before) + len(w.Value); n > store.ObjectSizeBytesMax {
-		return fmt.Errorf("%d bytes in %d versions, %d at most: %w",
-			n, len(before.Versions)+1, store.ObjectSizeBytesMax, store.ErrTooLarge)
 	}
 	return nil
 }
@@ -212,6 +218,10 @@ func (r *Replica) merge(
 ) (bool, error) {
 	if err := r.Healthy(); err != nil {
 		// the record may not be on disk, so do not even return "unchanged"
+		return false, err
+	}
+
+	if err := r.opts.CheckMemory(valueBytes(s)); err != nil {
 		return false, err
 	}
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 
 	"cartwheel/store"
+	"cartwheel/store/admission"
 	"cartwheel/store/build"
 	"cartwheel/store/machine"
 	"cartwheel/store/metrics"
@@ -139,6 +141,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 
 	alive := health.NewServer()
 	share := machine.NewShare()
+	memory := admission.NewMemory(debug.SetMemoryLimit(-1))
 	began := time.Now()
 	n, err := node.Open(node.Config{
 		ID:                store.NodeID(s.id),
@@ -161,6 +164,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		ObjectBuffer:      s.objectBuffer,
 		FlushAfter:        s.flushAfter,
 		InFlight:          s.requestsMax,
+		Memory:            memory,
 		AdmissionTarget:   s.admissionTarget,
 		TransferRateBytes: s.transferRate,
 		RepairInterval:    s.nodeRepairInterval(),
@@ -205,9 +209,10 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	}
 
 	shown := metrics.New(log)
-	servers.register(n, alive, append(secure.intercept, shown.Interceptor()),
+	servers.register(n, memory, alive, append(secure.intercept, shown.Interceptor()),
 		slices.Concat(rpc.ServerOptions(), secure.server, []grpc.ServerOption{
 			grpc.ChainStreamInterceptor(shown.StreamInterceptor()),
+			grpc.MaxRecvMsgSize(rpc.RequestSizeBytesMax), // see transport.LimitRequests
 			grpc.NumStreamWorkers(streamWorkers),
 		}))
 

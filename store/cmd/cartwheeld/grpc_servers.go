@@ -17,7 +17,9 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/reflection"
 
+	"cartwheel/store/admission"
 	"cartwheel/store/node"
+	"cartwheel/store/transport"
 	"cartwheel/store/transport/callstream"
 )
 
@@ -69,7 +71,8 @@ func (s *grpcServers) closeUnusedListeners() (err error) {
 // register creates the servers and registers all services. intercept runs for each call. Calls of
 // clients and nodes may use streams.
 func (s *grpcServers) register(
-	n *node.Node, alive *health.Server, intercept []grpc.UnaryServerInterceptor, options []grpc.ServerOption,
+	n *node.Node, memory *admission.Memory, alive *health.Server,
+	intercept []grpc.UnaryServerInterceptor, options []grpc.ServerOption,
 ) {
 	intercept = append(slices.Clone(intercept), trackCalls)
 	parts := []func(grpc.ServiceRegistrar){n.Register}
@@ -79,11 +82,12 @@ func (s *grpcServers) register(
 
 	for i, register := range parts {
 		server := grpc.NewServer(append(slices.Clone(options), grpc.ChainUnaryInterceptor(intercept...))...)
+		limited := transport.LimitRequests(server, memory)
 		if i == 0 {
-			s.calls = callstream.NewServer(callstream.ServerOptions{Server: server, Intercept: intercept})
+			s.calls = callstream.NewServer(callstream.ServerOptions{Server: limited, Intercept: intercept})
 			register(s.calls)
 		} else {
-			register(server)
+			register(limited)
 		}
 		grpc_health_v1.RegisterHealthServer(server, alive)
 		reflection.Register(server)

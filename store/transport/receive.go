@@ -1,0 +1,109 @@
+package transport
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/mem"
+
+	"cartwheel/store"
+	"cartwheel/store/admission"
+	"cartwheel/store/rpc"
+	"cartwheel/store/storepb"
+)
+
+// LimitRequests returns a registrar whose unary methods refuse a request by its length, before they
+// read it: if it exceeds the limit of its service, or if memory has no room for it. These limits
+// replace grpc.MaxRecvMsgSize, which cannot tell a client's value from another node's whole record.
+// Streams keep that limit.
+func LimitRequests(r grpc.ServiceRegistrar, memory *admission.Memory) grpc.ServiceRegistrar {
+	return limitingRegistrar{r, memory}
+}
+
+type limitingRegistrar struct {
+	next   grpc.ServiceRegistrar
+	memory *admission.Memory
+}
+
+func (l limitingRegistrar) RegisterService(desc *grpc.ServiceDesc, impl any) {
+	most, reserve := rpc.RequestSizeBytesMax, l.memory.Admit
+	if desc.ServiceName == storepb.Peer_ServiceDesc.ServiceName {
+		most, reserve = rpc.MessageSizeBytesMax, l.memory.Reserve
+	}
+
+	limited := *desc
+	limited.Methods = slices.Clone(desc.Methods)
+	for i, m := range desc.Methods {
+		limited.Methods[i].Handler = limitHandler(m.Handler, most, reserve)
+	}
+	l.next.RegisterService(&limited, impl)
+}
+
+// A messageReader is the part of gRPC's server stream that reads a message in two steps. gRPC has
+// no option that shows the length in between. TestLimitRequests fails if these methods change.
+type messageReader interface {
+	ReadMessageHeader(header []byte) error
+	Read(n int) (mem.BufferSlice, error)
+}
+
+func limitHandler(
+	handle grpc.MethodHandler, mostBytes int, reserve func(sizeBytes int) (release func(), err error),
+) grpc.MethodHandler {
+	codec := encoding.GetCodecV2(proto.Name)
+	return func(
+		impl any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor,
+	) (any, error) {
+		stream, ok := grpc.ServerTransportStreamFromContext(ctx).(messageReader)
+		if !ok {
+			return handle(impl, ctx, decode, intercept)
+		}
+
+		var header [5]byte // whether the message is compressed, and its length
+		if err := stream.ReadMessageHeader(header[:]); err != nil {
+			return nil, rpc.Encode(fmt.Errorf("read the request: %w", err), "")
+		}
+		size := binary.BigEndian.Uint32(header[1:])
+		switch {
+		case header[0] != 0:
+			return refuseUnread(ctx, intercept, fmt.Errorf("compressed request: %w", store.ErrInvalid))
+		case size > uint32(mostBytes):
+			return refuseUnread(ctx, intercept,
+				fmt.Errorf("request of %d bytes, %d at most: %w", size, mostBytes, store.ErrTooLarge))
+		}
+
+		release, err := reserve(int(size))
+		if err != nil {
+			return refuseUnread(ctx, intercept, err)
+		}
+		return handle(impl, ctx, func(request any) error {
+			defer release() // the heap shows the request from then on
+			data, err := stream.Read(int(size))
+			if err == nil {
+				defer data.Free()
+				err = codec.Unmarshal(data, request)
+			}
+			if err != nil {
+				return rpc.Encode(fmt.Errorf("read the request: %w: %w", store.ErrInvalid, err), "")
+			}
+			return nil
+		}, intercept)
+	}
+}
+
+// refuseUnread fails a call whose request was not read. The interceptors see the call, so that it
+// is authorized and counted like any other.
+func refuseUnread(ctx context.Context, intercept grpc.UnaryServerInterceptor, reason error) (any, error) {
+	refuse := func(ctx context.Context, _ any) (any, error) {
+		return withOutcomeTrailer(ctx)(nil, rpc.Encode(reason, incomingRequestID(ctx)))
+	}
+	if intercept == nil {
+		return refuse(ctx, nil)
+	}
+	method, _ := grpc.Method(ctx)
+	return intercept(ctx, nil, &grpc.UnaryServerInfo{FullMethod: method}, refuse)
+}
