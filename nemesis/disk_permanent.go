@@ -110,17 +110,26 @@ func (d *Disk) endPermanentDamageFault(
 // answerOldDisks does what an operator has to do after nodes have got old disks. A node that is
 // fenced only later waits for the next such fault, or for the end of the run.
 func (d *Disk) answerOldDisks(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
-	if d.store == nil || !f.Disk.ReplacesData() {
+	k, canKill := c.(harness.Killer)
+	if d.store == nil || !canKill || !f.Disk.ReplacesData() {
 		return nil
 	}
 
-	return d.registry().withoutLock(ctx, func() error {
+	var discarded []harness.NodeID
+	err := d.registry().withoutLock(ctx, func() error {
 		ctxtime.Sleep(ctx, firstLookAfter)
 		for _, n := range f.Nodes {
-			e.answerFencedNode(ctx, c, d.store, n, "")
+			if e.answerFencedNode(ctx, c, d.store, n, "") == harness.DiscardData {
+				discarded = append(discarded, n)
+			}
 		}
 		return nil
 	})
+
+	for _, n := range discarded { // it would restart by itself, but only after ten seconds
+		err = errors.Join(err, d.changeFilesWhileDead(ctx, e, phaseAfter, k, n, f, func() error { return nil }))
+	}
+	return err
 }
 
 // recordIdleDisks records if none of the nodes keeps its data where the fault has changed files.
