@@ -48,6 +48,8 @@ type Restore struct {
 	From NodeID `json:"from"` // the node of which the backup was taken
 	// how many newer backups there are; if there are fewer, the first backup is used
 	Age int `json:"age,omitempty"`
+	// if set, all nodes are restored with this name, and form a new cluster
+	NewCluster string `json:"new_cluster,omitempty"`
 }
 
 // effects returns what the intervention of a fault does, beyond restarting nodes.

@@ -38,8 +38,9 @@ type interventionPlanner struct {
 	// grown cluster has them only on its disks, so one disk must always know them.
 	uninformed [][]harness.NodeID
 	// For the same times: the number of the last backup whose history of layouts each disk continues.
-	continues []map[harness.NodeID]int
-	abandoned map[int]bool // the backups whose history no disk has continued
+	continues    []map[harness.NodeID]int
+	abandoned    map[int]bool // the backups whose history no disk has continued
+	oldestBackup int          // the first backup of the present cluster
 	// The nodes that have got a backup and no answer since. They may be fenced, and then do not gossip.
 	mayBeFenced []harness.NodeID
 }
@@ -62,6 +63,10 @@ func planInterventions(r *rand.Rand, nodes []harness.NodeID, span time.Duration,
 		if r.IntN(2) == 0 {
 			types = append(types, add)
 		}
+	}
+
+	if r.IntN(4) == 0 {
+		types = append(types, p.addClusterRestore)
 	}
 
 	end := span - lastCalmPeriod - lastAnswerDelay - interventionGap
@@ -99,7 +104,9 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 	now := p.uninformed[len(p.uninformed)-1]
 	uninformed, mayBeFenced := slices.Concat(now, in.Wipe), without(p.mayBeFenced, in.Wipe)
 	for _, r := range in.Restore {
-		mayBeFenced = append(mayBeFenced, r.Node)
+		if r.NewCluster == "" {
+			mayBeFenced = append(mayBeFenced, r.Node)
+		}
 		if slices.Contains(p.uninformed[max(len(p.uninformed)-1-r.Age, 0)], r.From) {
 			uninformed = append(uninformed, r.Node)
 		}
@@ -188,6 +195,22 @@ func (p *interventionPlanner) addReplacement() {
 	p.add(harness.Fault{Nodes: slices.Concat(replaced, in.Down)}, in, p.randomLength())
 }
 
+// addClusterRestore restores all nodes as a new cluster, from the backups before the first
+// intervention. Later restores use only the backups of that cluster.
+func (p *interventionPlanner) addClusterRestore() {
+	var in harness.Intervention
+	for _, n := range p.nodes {
+		in.Restore = append(in.Restore,
+			harness.Restore{Node: n, From: n, Age: len(p.faults), NewCluster: fmt.Sprint("restore-", len(p.faults))})
+	}
+
+	backups := len(p.uninformed)
+	p.add(harness.Fault{Nodes: slices.Clone(p.nodes)}, in, p.randomLength())
+	if len(p.uninformed) > backups {
+		p.oldestBackup = backups
+	}
+}
+
 func (p *interventionPlanner) addFullDisks() {
 	p.add(harness.Fault{}, harness.Intervention{Full: p.randomNodes()}, p.randomLength()+time.Second)
 }
@@ -240,15 +263,15 @@ func (p *interventionPlanner) randomNodes() (chosen []harness.NodeID) {
 // randomRestore chooses a backup for a node: usually one of its own, and often the first.
 func (p *interventionPlanner) randomRestore(n harness.NodeID) harness.Restore {
 	backups := len(p.uninformed)
-	r := harness.Restore{Node: n, From: n, Age: p.IntN(backups)}
+	r := harness.Restore{Node: n, From: n, Age: p.IntN(backups - p.oldestBackup)}
 	if p.IntN(4) == 0 {
-		r.Age = backups - 1
+		r.Age = backups - p.oldestBackup - 1
 	}
 	if !slices.Contains(p.nodes, n) || p.IntN(8) == 0 {
 		r.From = p.nodes[p.IntN(len(p.nodes))]
 	}
 
-	for p.abandoned[backups-1-r.Age] {
+	for backups-1-r.Age > p.oldestBackup && p.abandoned[backups-1-r.Age] {
 		r.Age++
 	}
 	return r

@@ -5,10 +5,15 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"cartwheel/harness"
 	"cartwheel/harness/history/trace"
 	"cartwheel/harness/optional"
+	"cartwheel/harness/reference/sim/disk"
 	"cartwheel/harness/reference/sim/wire"
+	"cartwheel/store"
+	"cartwheel/store/storage"
 )
 
 var _ optional.BackupKeeper = (*Cluster)(nil)
@@ -53,6 +58,21 @@ func (c *Cluster) RestoreBackup(ctx context.Context, r harness.Restore) error {
 
 		number := max(len(source.backups)-1-r.Age, 0)
 		c.recordEvent(trace.FaultChange, r.Node, fmt.Sprintf("its disk: backup %d of %s", number+1, r.From))
-		return v.disk.RestoreBackup(source.backups[number], dataDir)
+		return v.disk.RestoreBackup(source.backups[number], dataDir, c.restoreProcedure(r.NewCluster))
 	})
+}
+
+// restoreProcedure returns the store's procedure for one node, or for a node of a new cluster.
+func (c *Cluster) restoreProcedure(newCluster string) disk.RestoreFunc {
+	if newCluster == "" {
+		return storage.RestoreBackup
+	}
+
+	var members []store.Member
+	for _, id := range c.ids {
+		members = append(members, store.Member{ID: store.NodeID(id), Address: c.Address(id)})
+	}
+	return func(fs vfs.FS, from, to string) error {
+		return storage.RestoreIntoNewCluster(fs, from, to, newCluster, members)
+	}
 }

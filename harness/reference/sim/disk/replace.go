@@ -63,21 +63,24 @@ func (d *Disk) RestoreCopy(dir string) error {
 		return nil
 	}
 
-	return d.restoreBackup(d.copied, dir)
+	return d.restoreBackup(d.copied, dir, storage.RestoreBackup)
 }
+
+// A RestoreFunc is a procedure of the store that copies a backup to a data directory.
+type RestoreFunc func(fs vfs.FS, from, to string) error
 
 // RestoreBackup empties the disk, and restores the data directory of an image with the store's own
 // procedure. No process may be using the disk.
-func (d *Disk) RestoreBackup(image *vfs.MemFS, dir string) error {
+func (d *Disk) RestoreBackup(image *vfs.MemFS, dir string, restore RestoreFunc) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
 	d.recordHarm(RolledBack)
-	return d.restoreBackup(image, dir)
+	return d.restoreBackup(image, dir, restore)
 }
 
 // restoreBackup is RestoreBackup for a caller that holds d.mu.
-func (d *Disk) restoreBackup(image *vfs.MemFS, dir string) error {
+func (d *Disk) restoreBackup(image *vfs.MemFS, dir string, restore RestoreFunc) error {
 	const backup = "backups"
 	if err := d.eraseAll(dir); err != nil {
 		return err
@@ -85,7 +88,7 @@ func (d *Disk) restoreBackup(image *vfs.MemFS, dir string) error {
 	if _, err := vfs.Clone(image, d.fs, dir, backup); err != nil {
 		return err
 	}
-	return storage.RestoreBackup(d.fs, backup, dir)
+	return restore(d.fs, backup, dir)
 }
 
 // LeaveDamage ends the current fault, and restores nothing.
