@@ -239,6 +239,7 @@ type Layout struct {
 	Leaving    []store.Member   // nodes that a pending change removes; they may still have data
 	Replicas   int              // N: the first N nodes of each preference list are owners
 	Partitions [][]store.NodeID // preference lists, by partition
+	Cluster    uint64           // the id of the cluster; 0 if the node does not tell
 	Digest     uint64           // layouts with equal digests place every key alike
 }
 
@@ -267,6 +268,7 @@ func layoutFromProto(r *storepb.RingReply) Layout {
 	for _, m := range r.GetMembers() {
 		l.Members = append(l.Members, rpc.MemberOf(m))
 	}
+	l.Cluster = r.GetCluster()
 	for _, m := range r.GetLeaving() {
 		l.Leaving = append(l.Leaving, rpc.MemberOf(m))
 	}

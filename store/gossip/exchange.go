@@ -46,6 +46,11 @@ func (g *Gossip) Receive(ctx context.Context, m Message) (Message, error) {
 	if m.From.ID == "" {
 		return Message{}, fmt.Errorf("gossip of a node without a name: %w", store.ErrInvalid)
 	}
+
+	// Another cluster may still have this address in its layout, so a new node trusts only its seeds.
+	if !g.opts.Keeper.Now().Joined() && len(g.opts.Seeds) > 0 && !slices.Contains(g.opts.Seeds, m.From.Address) {
+		m.History = nil
+	}
 	if err := g.mergeHistory(ctx, m); err != nil {
 		return Message{}, err
 	}

@@ -299,3 +299,20 @@ func TestGarbageAndWrongAddressesAreErrors(t *testing.T) {
 		}
 	})
 }
+
+func TestNewNodeJoinsOnlyTheClusterOfItsSeeds(t *testing.T) {
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		l, err := ring.New(ring.Options{Members: []store.Member{{ID: "n1", Address: address("n1")}}, Replicas: 1})
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		k := n.start("n3", transition.History{}, address("seed"))
+		for _, from := range []store.NodeID{"stranger", "seed"} {
+			m := Message{From: store.Member{ID: from, Address: address(from)}, History: transition.New(l).Encode()}
+			if _, err := k.g.Receive(t.Context(), m); err != nil || k.Now().Joined() != (from == "seed") {
+				t.Errorf("after gossip of %s: joined %t, %v", from, k.Now().Joined(), err)
+			}
+		}
+	})
+}

@@ -163,14 +163,17 @@ func (g Guard) isAbandoned(ctx context.Context, h, other transition.History) boo
 		return true // it has run alone on a disk from before the cluster grew
 	}
 
+	// Only its own members count, because another cluster may have this node's address by mistake.
 	agreeing := 0
-	for _, d := range g.askMembers(ctx, other) {
+	for _, d := range g.askMembers(ctx, h) {
 		isNewest := func(v transition.Version) bool { return v.ID == d.LayoutID }
 		if slices.ContainsFunc(other.Live(), isNewest) && !slices.ContainsFunc(h.Live(), isNewest) {
 			agreeing++
 		}
 	}
-	return agreeing > len(other.Members())/2 || h.IsInitial() && !g.Disk.HoldsEarlierWrites()
+
+	isEmpty := h.IsInitial() && !g.Disk.HoldsEarlierWrites()
+	return agreeing > len(h.Members())/2 || agreeing > 0 && isEmpty
 }
 
 // askMembers asks all members about their disks, and notes those whose writes are too new to have

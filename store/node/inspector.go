@@ -143,7 +143,7 @@ func (i nodeInspector) Status(context.Context) (admin.Status, error) {
 	}
 
 	st.Damage, _ = n.describeDamage()
-	st.DamagedDirs = n.disk.DamagedDirs()
+	st.Cluster, st.DamagedDirs, st.Backups = h.Cluster(), n.disk.DamagedDirs(), n.disk.Backups()
 	if fence := n.disk.Fenced(); fence != nil {
 		st.Unconfirmed = errors.Is(fence, trust.ErrUnconfirmed)
 		st.Fault, st.Fenced = fence.Error(), !st.Unconfirmed && !errors.Is(fence, trust.ErrDiscarded)

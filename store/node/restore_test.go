@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"cartwheel/store"
+	"cartwheel/store/node"
 	"cartwheel/store/storage"
 )
 
@@ -30,7 +31,7 @@ func (c *cluster) restoreAsNewCluster(name string, backups map[store.NodeID]*vfs
 		fs := vfs.NewCrashableMem()
 		_, err := vfs.Clone(backups[id], fs, "data", "backup")
 		if err == nil {
-			err = storage.RestoreIntoNewCluster(fs, "backup", "data", name, members(c.first...))
+			err = storage.RestoreIntoNewCluster(fs, "backup", "data", name, id, members(c.first...))
 		}
 		if err != nil {
 			c.t.Fatal(err)
@@ -132,5 +133,36 @@ func TestEmptyDiskRefillsInARestoredCluster(t *testing.T) {
 		c.start("n2")
 		c.waitUntilSettled()
 		c.wantRead("n2", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
+	})
+}
+
+func TestNewClusterRefusesTheBackupOfAnotherNode(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		err := storage.RestoreIntoNewCluster(c.snapshot("n1"), "data", "new", "drill", "n2", members(three...))
+		if !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("got %v, want ErrInvalid", err)
+		}
+	})
+}
+
+// The members of the drill name the original n3 by mistake.
+func TestDrillFencesNoNodeOfTheOriginal(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		c.put("n1", "cart", "milk", toAllThree)
+		drill := []store.Member{{ID: "n1", Address: "d1:7070"}, {ID: "n2", Address: "d2:7070"}, members("n3")[0]}
+		for i, host := range []store.NodeID{"d1", "d2"} {
+			fs := c.snapshot(drill[i].ID)
+			if err := storage.RestoreIntoNewCluster(fs, "data", "new", "drill", drill[i].ID, drill); err != nil {
+				t.Fatal(err)
+			}
+			c.disks[host] = fs
+			c.configure = func(k *node.Config) {
+				k.ID, k.Dir, k.Members, k.Seeds = drill[i].ID, "new", drill, nil
+			}
+			c.start(host)
+		}
+
+		time.Sleep(time.Minute)
+		c.wantRead("n3", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
 	})
 }

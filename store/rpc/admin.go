@@ -36,6 +36,8 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		DamagedDirs:      st.DamagedDirs,
 		Fenced:           st.Fenced,
 		Unconfirmed:      st.Unconfirmed,
+		Cluster:          st.Cluster,
+		Backups:          st.Backups,
 	}
 
 	for _, key := range st.Quarantined {
@@ -86,6 +88,8 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 		DamagedDirs: r.GetDamagedDirs(),
 		Fenced:      r.GetFenced(),
 		Unconfirmed: r.GetUnconfirmed(),
+		Cluster:     r.GetCluster(),
+		Backups:     r.GetBackups(),
 	}
 
 	for _, key := range r.GetQuarantined() {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"path"
 	"regexp"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -63,6 +64,17 @@ func (r *Replica) Backup(ctx context.Context, name string) (b admin.Backup, err 
 		return nil
 	})
 	return b, err
+}
+
+// Backups returns the names of the backups that Backup has made, sorted.
+func (r *Replica) Backups() []string {
+	fs, dir := r.opts.FS, path.Join(r.opts.Dir, backupsDir)
+	names, _ := fs.List(dir) // it does not exist before the first backup
+	slices.Sort(names)
+	return slices.DeleteFunc(names, func(name string) bool {
+		_, err := fs.Stat(path.Join(dir, name, "data"))
+		return err != nil
+	})
 }
 
 // copyDataAndHints copies hints and data to a directory. It starts again if the history of layouts

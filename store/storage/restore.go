@@ -24,8 +24,17 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 
 // RestoreIntoNewCluster is like RestoreBackup, but for a node of a cluster that is restored as a
 // whole; see [transition.History.Restored]. The node needs no confirmation.
-func RestoreIntoNewCluster(fs vfs.FS, from, to, name string, members []store.Member) error {
+func RestoreIntoNewCluster(fs vfs.FS, from, to, name string, self store.NodeID, members []store.Member) error {
 	return restore(fs, from, to, func(kv KV, b *Batch) error {
+		// No other node would have the partitions of this one.
+		owner, found, err := kv.Get(dirOwnerKey)
+		if err != nil {
+			return err
+		}
+		if found && string(owner) != string(self) {
+			return fmt.Errorf("it is a backup of %s, and not of %s: %w", owner, self, store.ErrInvalid)
+		}
+
 		stored, _, err := kv.Get(historyKey)
 		if err != nil {
 			return err

@@ -469,6 +469,8 @@ type StatusReply struct {
 	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                    // the first 100 keys whose records are damaged and not restored yet
 	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                             // it serves nothing until an operator keeps or discards its old data
 	Unconfirmed      bool     `protobuf:"varint,23,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                   // it serves nothing until an intact member or an operator confirms its disk
+	Cluster          uint64   `protobuf:"fixed64,24,opt,name=cluster,proto3" json:"cluster,omitempty"`                          // id of its cluster; 0: it has not joined one
+	Backups          []string `protobuf:"bytes,25,rep,name=backups,proto3" json:"backups,omitempty"`                            // names of its backups of all data
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -662,6 +664,20 @@ func (x *StatusReply) GetUnconfirmed() bool {
 		return x.Unconfirmed
 	}
 	return false
+}
+
+func (x *StatusReply) GetCluster() uint64 {
+	if x != nil {
+		return x.Cluster
+	}
+	return 0
+}
+
+func (x *StatusReply) GetBackups() []string {
+	if x != nil {
+		return x.Backups
+	}
+	return nil
 }
 
 type PeerStatus struct {
@@ -2586,7 +2602,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\xeb\x06\n" +
+	"\rStatusRequest\"\x9f\a\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2615,7 +2631,9 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\fdamaged_dirs\x18\x14 \x03(\tR\vdamagedDirs\x12 \n" +
 	"\vquarantined\x18\x15 \x03(\fR\vquarantined\x12\x16\n" +
 	"\x06fenced\x18\x16 \x01(\bR\x06fenced\x12 \n" +
-	"\vunconfirmed\x18\x17 \x01(\bR\vunconfirmed\x1a;\n" +
+	"\vunconfirmed\x18\x17 \x01(\bR\vunconfirmed\x12\x18\n" +
+	"\acluster\x18\x18 \x01(\x06R\acluster\x12\x18\n" +
+	"\abackups\x18\x19 \x03(\tR\abackups\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +

@@ -1305,7 +1305,8 @@ type RingReply struct {
 	Replicas      uint32                 `protobuf:"varint,2,opt,name=replicas,proto3" json:"replicas,omitempty"`
 	Partitions    []*PreferenceList      `protobuf:"bytes,3,rep,name=partitions,proto3" json:"partitions,omitempty"` // by partition number
 	Digest        uint64                 `protobuf:"varint,4,opt,name=digest,proto3" json:"digest,omitempty"`
-	Leaving       []*Member              `protobuf:"bytes,5,rep,name=leaving,proto3" json:"leaving,omitempty"` // nodes that a pending change removes; they may still have data
+	Leaving       []*Member              `protobuf:"bytes,5,rep,name=leaving,proto3" json:"leaving,omitempty"`   // nodes that a pending change removes; they may still have data
+	Cluster       uint64                 `protobuf:"fixed64,6,opt,name=cluster,proto3" json:"cluster,omitempty"` // id of the cluster
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1373,6 +1374,13 @@ func (x *RingReply) GetLeaving() []*Member {
 		return x.Leaving
 	}
 	return nil
+}
+
+func (x *RingReply) GetCluster() uint64 {
+	if x != nil {
+		return x.Cluster
+	}
+	return 0
 }
 
 type Member struct {
@@ -1682,7 +1690,7 @@ const file_store_storepb_kv_proto_rawDesc = "" +
 	"\acounted\x18\x06 \x01(\tR\acounted\">\n" +
 	"\x0eSessionFailure\x12,\n" +
 	"\x04meta\x18\x01 \x01(\v2\x18.cartwheel.store.v1.MetaR\x04meta\"\r\n" +
-	"\vRingRequest\"\xef\x01\n" +
+	"\vRingRequest\"\x89\x02\n" +
 	"\tRingReply\x124\n" +
 	"\amembers\x18\x01 \x03(\v2\x1a.cartwheel.store.v1.MemberR\amembers\x12\x1a\n" +
 	"\breplicas\x18\x02 \x01(\rR\breplicas\x12B\n" +
@@ -1690,7 +1698,8 @@ const file_store_storepb_kv_proto_rawDesc = "" +
 	"partitions\x18\x03 \x03(\v2\".cartwheel.store.v1.PreferenceListR\n" +
 	"partitions\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\x04R\x06digest\x124\n" +
-	"\aleaving\x18\x05 \x03(\v2\x1a.cartwheel.store.v1.MemberR\aleaving\"2\n" +
+	"\aleaving\x18\x05 \x03(\v2\x1a.cartwheel.store.v1.MemberR\aleaving\x12\x18\n" +
+	"\acluster\x18\x06 \x01(\x06R\acluster\"2\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aaddress\x18\x02 \x01(\tR\aaddress\"&\n" +

@@ -267,7 +267,7 @@ func (k kvServer) Ring(context.Context, *storepb.RingRequest) (*storepb.RingRepl
 		}
 
 		l := h.Newest().Layout
-		reply := &storepb.RingReply{Replicas: uint32(l.Replicas()), Digest: l.Digest()}
+		reply := &storepb.RingReply{Replicas: uint32(l.Replicas()), Digest: l.Digest(), Cluster: h.Cluster()}
 		for _, m := range l.Members() {
 			reply.Members = append(reply.Members, rpc.MemberToProto(m))
 		}

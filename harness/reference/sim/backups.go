@@ -58,13 +58,13 @@ func (c *Cluster) RestoreBackup(ctx context.Context, r harness.Restore) error {
 
 		number := max(len(source.backups)-1-r.Age, 0)
 		c.recordEvent(trace.FaultChange, r.Node, fmt.Sprintf("its disk: backup %d of %s", number+1, r.From))
-		return v.disk.RestoreBackup(source.backups[number], dataDir, c.restoreProcedure(r.NewCluster))
+		return v.disk.RestoreBackup(source.backups[number], dataDir, c.restoreProcedure(r))
 	})
 }
 
 // restoreProcedure returns the store's procedure for one node, or for a node of a new cluster.
-func (c *Cluster) restoreProcedure(newCluster string) disk.RestoreFunc {
-	if newCluster == "" {
+func (c *Cluster) restoreProcedure(r harness.Restore) disk.RestoreFunc {
+	if r.NewCluster == "" {
 		return storage.RestoreBackup
 	}
 
@@ -73,6 +73,6 @@ func (c *Cluster) restoreProcedure(newCluster string) disk.RestoreFunc {
 		members = append(members, store.Member{ID: store.NodeID(id), Address: c.Address(id)})
 	}
 	return func(fs vfs.FS, from, to string) error {
-		return storage.RestoreIntoNewCluster(fs, from, to, newCluster, members)
+		return storage.RestoreIntoNewCluster(fs, from, to, r.NewCluster, store.NodeID(r.Node), members)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -39,6 +40,12 @@ func backupCommand(g *globalFlags) *cobra.Command {
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("partition") {
+				if err := g.checkBackupNameIsUnused(cmd.Context(), args[0]); err != nil {
+					return err
+				}
+			}
+
 			backups, err := g.runBackupOrRestore(cmd, partition, func(
 				ctx context.Context, a *client.Admin,
 			) (backupResultJSON, error) {
@@ -67,6 +74,18 @@ func backupCommand(g *globalFlags) *cobra.Command {
 	}
 	addPartitionFlag(cmd, &partition)
 	return cmd
+}
+
+// checkBackupNameIsUnused prevents a backup whose copies are from different times. Restored
+// together, the older ones would bring deleted values back.
+func (g *globalFlags) checkBackupNameIsUnused(ctx context.Context, name string) error {
+	answers, _, err := queryAllMembers(ctx, g, withoutArguments((*client.Admin).Status))
+	for _, a := range answers {
+		if slices.Contains(a.answer.Backups, name) {
+			return fmt.Errorf("%s has a backup %q already: choose another name", a.member.ID, name)
+		}
+	}
+	return err
 }
 
 // backUpMember copies all data of a member, or one partition if that is not negative. It returns an

@@ -41,11 +41,30 @@ func queryAllMembers[T any](
 	for i, m := range members {
 		m.Address = g.adminAddress(m)
 		answers[i].member = m
-		wg.Go(func() { answers[i].answer, answers[i].err = queryMember(ctx, g, m, query) })
+		wg.Go(func() { answers[i].answer, answers[i].err = queryMember(ctx, g, m, onlyInCluster(layout, query)) })
 	}
 	wg.Wait()
 	return answers, layout, nil
 }
+
+// onlyInCluster makes a query fail on a node that serves another cluster, as when a restored cluster
+// has an address of the original one.
+func onlyInCluster[T any](
+	layout client.Layout, query func(context.Context, *client.Admin) (T, error),
+) func(context.Context, *client.Admin) (T, error) {
+	return func(ctx context.Context, a *client.Admin) (answer T, err error) {
+		s, err := a.Status(ctx)
+		if err != nil {
+			return answer, err
+		}
+		if s.Cluster != layout.Cluster && s.Cluster != 0 && layout.Cluster != 0 && !s.Fenced && !s.Unconfirmed {
+			return answer, errOtherCluster
+		}
+		return query(ctx, a)
+	}
+}
+
+var errOtherCluster = errors.New("it serves another cluster")
 
 // withoutArguments turns a method of client.Admin into a query.
 func withoutArguments[T any](
@@ -112,7 +131,7 @@ func (g *globalFlags) adminAddress(m store.Member) string {
 // memberFailureReason describes in a few words why a member did not answer.
 func memberFailureReason(err error) string {
 	switch {
-	case isServerError(err):
+	case isServerError(err), errors.Is(err, errOtherCluster):
 		return "error: " + err.Error()
 	case errors.Is(err, context.DeadlineExceeded):
 		return "no answer"
@@ -146,7 +165,9 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 // markPartlyDone adds errPartlyDone to the error of a change that was sent to several members, if
 // one of them has made it, or may have.
 func markPartlyDone[T any](err error, answers []memberResponse[T]) error {
-	mayHaveChanged := func(a memberResponse[T]) bool { return !client.Definite(a.err) }
+	mayHaveChanged := func(a memberResponse[T]) bool {
+		return !client.Definite(a.err) && !errors.Is(a.err, errOtherCluster)
+	}
 	if err == nil || !slices.ContainsFunc(answers, mayHaveChanged) {
 		return err
 	}

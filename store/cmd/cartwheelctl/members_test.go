@@ -61,7 +61,7 @@ func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 	out, _, err := runCtl(t, append([]string{"transfers"}, at...)...)
 	expect(out+fmt.Sprint(err), "MEMBER", "n3", "STILL TO DROP", "1 of 4 members did not answer: n4")
 
-	for _, want := range []int{2, 1} { // the second time, the other members refuse the name
+	for _, want := range []int{2, 1} { // the second time, the name is in use
 		if _, _, err := runCtl(t, append([]string{"backup", "monday"}, at...)...); exitCode(err) != want {
 			t.Errorf("a backup without n4: exit code %d, %v; want %d", exitCode(err), err, want)
 		}

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -100,5 +102,19 @@ func TestLargeValueIsNotWritten(t *testing.T) {
 	_, _, err := runCtl(t, "put", "k", strings.Repeat("x", store.ValueSizeBytesMax+1), "--server", closedAddress(t))
 	if exitCode(err) != 1 || !strings.Contains(errorWithAdvice(err), "at most 1048576 bytes") {
 		t.Errorf("got %v, exit code %d; want the size limit, 1", err, exitCode(err))
+	}
+}
+
+func TestNodeOfAnotherClusterGetsNoCommand(t *testing.T) {
+	flags := startCluster(t)
+	server := flags[len(flags)-1]
+	query := onlyInCluster(client.Layout{Cluster: 1}, func(context.Context, *client.Admin) (any, error) {
+		t.Error("the command was sent")
+		return nil, nil
+	})
+
+	_, err := queryMember(t.Context(), &globalFlags{}, store.Member{Address: server}, query)
+	if !errors.Is(err, errOtherCluster) {
+		t.Errorf("got %v, want errOtherCluster", err)
 	}
 }

@@ -87,7 +87,8 @@ func (s *settings) restoreBackup(log *slog.Logger) (err error) {
 	case s.newCluster == "":
 		err = storage.RestoreBackup(vfs.Default, s.restore, s.data)
 	default:
-		err = storage.RestoreIntoNewCluster(vfs.Default, s.restore, s.data, s.newCluster, s.memberList())
+		err = storage.RestoreIntoNewCluster(vfs.Default, s.restore, s.data, s.newCluster, store.NodeID(s.id),
+			s.memberList())
 	}
 
 	if err == nil {

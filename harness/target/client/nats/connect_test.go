@@ -29,7 +29,7 @@ func must[T any](v T, err error) T {
 
 // The server begins with TLS, takes the client's CONNECT, and refuses it.
 func TestKeysSignTheNonceOverTLSFirst(t *testing.T) {
-	user := must(nkeys.CreateUser())
+	user := must(nkeys.CreateUser(nkeys.AlgEd25519))
 	seed := string(must(user.Seed()))
 	signature := base64.RawURLEncoding.EncodeToString(must(user.Sign([]byte("once"))))
 	certified := httptest.NewTLSServer(nil)
