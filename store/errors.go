@@ -95,8 +95,7 @@ func (e *SessionError) Unwrap() error { return ErrSession }
 // be. After any other error, such as a deadline, the write may still become visible. For reads,
 // which change nothing, the answer does not matter.
 func Definite(err error) bool {
-	var missed *QuorumError
-	if errors.As(err, &missed) {
+	if missed, ok := errors.AsType[*QuorumError](err); ok {
 		return missed.Outcome() == OutcomeNotWritten
 	}
 

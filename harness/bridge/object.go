@@ -38,8 +38,7 @@ func parseObject(text []byte, names []string) (o jsonObject, err error) {
 	}
 
 	err = json.Unmarshal(text, &o)
-	var syntax *json.SyntaxError
-	if errors.As(err, &syntax) {
+	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		e := &formatError{problem: "is not JSON: " + syntax.Error(), isSyntaxError: true}
 		if strings.Contains(e.problem, "after top-level value") {
 			e.remedy = "write one line per answer"

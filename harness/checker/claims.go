@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -73,11 +74,9 @@ func (c Claims) Forbids(kind string) bool {
 	}
 
 	for _, g := range guaranteeTable {
-		for _, k := range g.kinds {
-			if k == kind {
-				return c.forbidsAllAnomalies ||
-					!(c.RetriesPuts && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
-			}
+		if slices.Contains(g.kinds, kind) {
+			return c.forbidsAllAnomalies ||
+				!(c.RetriesPuts && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
 		}
 	}
 	return true

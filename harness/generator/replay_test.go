@@ -2,6 +2,7 @@ package generator_test
 
 import (
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -20,9 +21,7 @@ func (m countingMemory) Fill(thread int, s harness.Step) (harness.Op, bool) {
 
 func (m countingMemory) Saw(thread int, op harness.Op) generator.Memory {
 	next := countingMemory{}
-	for t, n := range m {
-		next[t] = n
-	}
+	maps.Copy(next, m)
 	if op.Kind != harness.Invoke {
 		next[thread]++
 	}

@@ -41,8 +41,8 @@ func TestDocumentedHistoryIsWellFormed(t *testing.T) {
 // fieldsOf returns the names of all fields of a line.
 func fieldsOf() (names []string) {
 	t := reflect.TypeFor[harness.Op]()
-	for i := range t.NumField() {
-		name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")
+	for field := range t.Fields() {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name != "-" {
 			names = append(names, name)
 		}

@@ -331,8 +331,7 @@ func isUnexpectedError(err error) bool {
 // error itself reports whether it is definite.
 func readingFromError(err error) (harness.Reading, error) {
 	var r harness.Reading
-	var missed *store.QuorumError
-	if errors.As(err, &missed) {
+	if missed, ok := errors.AsType[*store.QuorumError](err); ok {
 		r.Meta = toHarnessMeta(missed.Meta)
 	}
 
@@ -341,8 +340,7 @@ func readingFromError(err error) (harness.Reading, error) {
 		r.Write = formatWriteID(call.WriteID)
 	}
 
-	var behind *store.SessionError
-	if errors.As(err, &behind) {
+	if behind, ok := errors.AsType[*store.SessionError](err); ok {
 		r.Meta = toHarnessMeta(behind.Meta)
 	}
 	return r, err

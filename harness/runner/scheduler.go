@@ -288,8 +288,8 @@ func (s *scheduler) awaitResult(ctx context.Context, until time.Duration) {
 		}
 	}
 
-	for i := len(s.detached) - 1; i >= 0; i-- {
-		if r := s.detached[i]; s.now() >= r.abandonAt {
+	for i, r := range slices.Backward(s.detached) {
+		if s.now() >= r.abandonAt {
 			s.finishDetached(i, s.abandonedLine(*r.op))
 		}
 	}

@@ -19,8 +19,7 @@ func WithPrefix(prefix string, err error) error { return prefixedError{prefix, e
 // TextWithoutPrefix returns the text of an error without the words of [WithPrefix], which must not
 // influence its class.
 func TextWithoutPrefix(err error) string {
-	var prefixed prefixedError
-	if errors.As(err, &prefixed) {
+	if prefixed, ok := errors.AsType[prefixedError](err); ok {
 		// The wrapped error's own text may have secrets, which an outer error masks.
 		return strings.TrimPrefix(err.Error(), prefixed.prefix)
 	}

@@ -149,8 +149,7 @@ func jsonErrorLineNumber(data []byte, err error) int {
 
 // rewordJSONError rewords a JSON error without the names of Go types.
 func rewordJSONError(err error) error {
-	var semanticErr *json.SemanticError
-	if errors.As(err, &semanticErr) {
+	if semanticErr, ok := errors.AsType[*json.SemanticError](err); ok {
 		_, field, _ := strings.Cut(strings.TrimPrefix(string(semanticErr.JSONPointer), "/"), "/")
 		switch {
 		case errors.Is(err, json.ErrUnknownName):

@@ -65,8 +65,7 @@ func (c *Client) Update(
 		switch {
 		// this attempt had no effect, but an earlier one may have had one
 		case unclear && Definite(err):
-			var e *Error
-			if errors.As(err, &e) {
+			if e, ok := errors.AsType[*Error](err); ok {
 				e.definite = false
 			}
 		case Definite(err):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"cartwheel/store"
 	"cartwheel/store/crdt"
@@ -112,10 +113,8 @@ func (s *Set) Add(ctx context.Context, elements ...string) error {
 // Remove removes elements.
 func (s *Set) Remove(ctx context.Context, elements ...string) error {
 	return updateCRDT(ctx, s.c, s.key, crdt.DecodeSet, func(v crdt.Set, _ *crdt.Author) (crdt.Set, error) {
-		for _, e := range elements {
-			if v.Has(e) {
-				return v.Remove(elements...), nil
-			}
+		if slices.ContainsFunc(elements, v.Has) {
+			return v.Remove(elements...), nil
 		}
 		return v, ErrKeep
 	})

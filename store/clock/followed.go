@@ -38,7 +38,7 @@ func (s Skew) String() string {
 func ParseSkew(text string) (Skew, error) {
 	var s Skew
 	var errs []error
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(word, "=")
 		var err error
 		switch name {

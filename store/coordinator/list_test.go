@@ -83,7 +83,7 @@ func TestListSkipsDeletedKeysInFewBatches(t *testing.T) {
 
 func parsePage(t *testing.T, said string) (page storage.KeyPage, err error) {
 	actor := version.Actor{Node: 1, Epoch: 1}
-	for _, word := range strings.Fields(said) {
+	for word := range strings.FieldsSeq(said) {
 		switch word {
 		case "!":
 			return page, errors.New("no answer")

@@ -319,8 +319,7 @@ func TestGet(t *testing.T) {
 
 				res, err := tc.read(c.options)
 				took, meta := time.Since(tc.began), res.Meta
-				var missed *store.QuorumError
-				if errors.As(err, &missed) {
+				if missed, ok := errors.AsType[*store.QuorumError](err); ok {
 					meta = missed.Meta
 					if missed.Need != c.missed || missed.Op != "get" {
 						t.Errorf("got %v, want a get that needed %d", err, c.missed)

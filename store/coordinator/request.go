@@ -256,8 +256,7 @@ func (r *quorumRequest) stopTimers() {
 func (r *quorumRequest) replyMeta(err error) (store.Meta, error) {
 	degraded := r.report.ownerCount() < r.report.need
 	if err != nil {
-		var missed *store.QuorumError
-		if errors.As(err, &missed) {
+		if missed, ok := errors.AsType[*store.QuorumError](err); ok {
 			missed.Meta.Degraded = degraded
 		}
 		return store.Meta{}, err

@@ -208,7 +208,7 @@ func mergeItems(sets []string, item string) (out string) {
 func itemsOf(sets []string) map[string]bool {
 	held := map[string]bool{}
 	for _, s := range sets {
-		for _, i := range strings.Fields(s) {
+		for i := range strings.FieldsSeq(s) {
 			held[i] = true
 		}
 	}

@@ -45,7 +45,7 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			configure := func(config *node.Config) { config.N, config.W = len(c.nodes), 1 }
 			withClusterOfNodes(t, c.nodes, configure, func(t *testing.T, cl *cluster) {
-				for _, step := range strings.Split(c.steps, ", ") {
+				for step := range strings.SplitSeq(c.steps, ", ") {
 					cl.recoveryStep(strings.Fields(step))
 				}
 

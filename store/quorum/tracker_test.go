@@ -31,7 +31,7 @@ func TestScriptReplies(t *testing.T) {
 
 			tr := New(want, m, []store.NodeID{"a", "b", "c"})
 			var out strings.Builder
-			for _, line := range strings.Split(strings.TrimSpace(d.Input), "\n") {
+			for line := range strings.SplitSeq(strings.TrimSpace(d.Input), "\n") {
 				verb, node, _ := strings.Cut(line, " ")
 				switch verb {
 				case "ask":

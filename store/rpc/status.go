@@ -96,13 +96,11 @@ func Encode(err error, request string) error {
 	}
 
 	details := []protoadapt.MessageV1{info}
-	var missed *store.QuorumError
-	if errors.As(err, &missed) {
+	if missed, ok := errors.AsType[*store.QuorumError](err); ok {
 		details = append(details, quorumErrorToProto(missed))
 	}
 
-	var session *store.SessionError
-	if errors.As(err, &session) {
+	if session, ok := errors.AsType[*store.SessionError](err); ok {
 		details = append(details, &storepb.SessionFailure{Meta: metaToProto(session.Meta)})
 	}
 

@@ -195,7 +195,7 @@ func (d *damageNotes) decode(b []byte) error {
 		}
 	}
 
-	for _, t := range strings.Fields(tables) {
+	for t := range strings.FieldsSeq(tables) {
 		d.addTable(t)
 	}
 	return nil

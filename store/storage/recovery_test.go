@@ -94,7 +94,7 @@ func TestDamagedDirectoryIsDeletedOnlyIfItsWritesAreRestored(t *testing.T) {
 			states["a3"] = mustPut(t, peer, "a", "", 4, states["a2"].Vector)
 			states["new"] = mustPut(t, peer, "n", "", 5, nil)
 			r = loseDatabase(t, d, r)
-			for _, state := range strings.Fields(c.restored) {
+			for state := range strings.FieldsSeq(c.restored) {
 				mustMerge(t, r, store.Key(state[:1]), "", states[state])
 			}
 

@@ -265,8 +265,7 @@ func TestFailedSyncIsAnError(t *testing.T) {
 	mustPut(t, r, "k", "", 1, nil)
 	toggle.On()
 	_, err = r.Put(context.Background(), partitionOf("k"), "k", "", Write{Value: []byte("v")})
-	var werr *WriteError
-	if !errors.As(err, &werr) {
+	if _, ok := errors.AsType[*WriteError](err); !ok {
 		t.Errorf("put: got %v, want a WriteError", err)
 	}
 

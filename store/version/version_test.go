@@ -270,7 +270,7 @@ func TestScriptHistories(t *testing.T) {
 		sets, contexts, counter := map[string]Set{}, map[string]Vector{}, map[string]uint64{}
 		datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 			var out strings.Builder
-			for _, line := range strings.Split(strings.TrimSpace(d.Input), "\n") {
+			for line := range strings.SplitSeq(strings.TrimSpace(d.Input), "\n") {
 				f := strings.Fields(line)
 				node := f[1]
 				switch f[0] {

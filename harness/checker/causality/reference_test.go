@@ -75,7 +75,7 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 			at := r.IntN(2)
 			if op.F == harness.Put {
 				v := version{op.Value, make(map[string]bool)}
-				for _, s := range strings.Fields(string(op.Context)) {
+				for s := range strings.FieldsSeq(string(op.Context)) {
 					v.past[s] = true
 					for u := range pasts[s] {
 						v.past[u] = true
@@ -169,7 +169,7 @@ func newReference(h []harness.Op) *referenceChecker {
 		if op.F == harness.Put {
 			ref.by[op.Value] = i
 			past := make(map[string]bool)
-			for _, s := range strings.Fields(string(op.Context)) {
+			for s := range strings.FieldsSeq(string(op.Context)) {
 				past[s] = true
 				for u := range ref.past[s] {
 					past[u] = true

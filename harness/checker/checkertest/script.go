@@ -35,7 +35,7 @@ func History(t testing.TB, text string) []harness.Op {
 
 func parseHistory(text string) ([]harness.Op, error) {
 	p := parser{pendingOps: make(map[int]harness.Op)}
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		fields := strings.Fields(line)
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
 			continue
@@ -271,7 +271,7 @@ func (p *parser) addCompletion(op harness.Op, kind string, options map[string]st
 	op.GivenUp = op.Kind != harness.OK && options["given-up"] == "yes"
 	if acks, ok := options["acks"]; ok {
 		op.Meta = &harness.Meta{Coordinator: op.Node, Forwarded: options["forwarded"] == "yes"}
-		for _, a := range strings.Split(acks, ",") {
+		for a := range strings.SplitSeq(acks, ",") {
 			node, owner, hinted := strings.Cut(a, "/")
 			r := harness.Reply{Node: harness.NodeID(node), State: "ok"}
 			if hinted {

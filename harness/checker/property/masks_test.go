@@ -137,7 +137,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		}
 	}
 
-	for _, f := range strings.Fields("get put delete scan put-ttl get-local owners get-fields put-fields") {
+	for f := range strings.FieldsSeq("get put delete scan put-ttl get-local owners get-fields put-fields") {
 		if !r.has("no-" + f) {
 			terms.Can = append(terms.Can, f)
 		}
@@ -336,7 +336,7 @@ func TestStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
 }
 
 func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
-	for _, model := range strings.Fields("linearizable session eventual") {
+	for model := range strings.FieldsSeq("linearizable session eventual") {
 		for defect, want := range map[string]harness.Verdict{
 			"none": harness.Valid, "drops-field": harness.Invalid, "field-returns": harness.Invalid,
 		} {

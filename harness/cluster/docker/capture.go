@@ -252,8 +252,7 @@ func CheckCapture(ctx context.Context, image, filter string, nodes []harness.Nod
 		return err
 	})
 
-	var refused *inject.ExitError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*inject.ExitError](err); ok {
 		output := slices.DeleteFunc(strings.Split(strings.TrimSpace(refused.Stderr), "\n"),
 			func(line string) bool { return strings.HasPrefix(line, "Warning") })
 		return fmt.Errorf("%w: %q: %s", ErrFilter, filter, strings.Join(output, "; "))

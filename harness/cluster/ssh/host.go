@@ -208,7 +208,7 @@ func systemdUnits(command []string) (units []string) {
 // storePIDs lists the store's processes.
 func (h *host) storePIDs(ctx context.Context) (pids []int, err error) {
 	out, err := h.runScript(ctx, "pids")
-	for _, word := range strings.Fields(out) {
+	for word := range strings.FieldsSeq(out) {
 		if pid, err := strconv.Atoi(word); err == nil {
 			pids = append(pids, pid)
 		}

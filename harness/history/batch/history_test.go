@@ -121,8 +121,8 @@ func setNonZero(v reflect.Value) {
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		setNonZero(v.Index(0))
 	case reflect.Struct:
-		for i := range v.NumField() {
-			setNonZero(v.Field(i))
+		for _, field := range v.Fields() {
+			setNonZero(field)
 		}
 	case reflect.Bool:
 		v.SetBool(true)

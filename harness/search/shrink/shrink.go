@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"cartwheel/internal/ddmin"
@@ -228,7 +229,7 @@ func (s *shrinker) removeNodes(ctx context.Context) bool {
 	for again := true; again && len(s.best.Nodes) > s.o.NodesMin; {
 		again = false
 	search:
-		for at := len(s.best.Nodes) - 1; at >= 0; at-- {
+		for at := range slices.Backward(s.best.Nodes) {
 			for turn := range len(s.best.Nodes) - 1 {
 				if s.tryCandidate(ctx, s.best.withoutNode(at, turn)) {
 					shrank, again = true, true

@@ -10,7 +10,7 @@ func TestUnsupportedConditionsAreRefused(t *testing.T) {
 	api, key := "http://"+web, "http://"+web+keysPath+"k"
 	seen := sendRequest(t, "PUT", key, "kept").expect(t, 204, "").context()
 	const message, json = `{"key":"aw==","value":"bG9zdA=="}`, "application/json"
-	for _, name := range strings.Fields(`If-Match If-None-Match If-Unmodified-Since If-Modified-Since
+	for name := range strings.FieldsSeq(`If-Match If-None-Match If-Unmodified-Since If-Modified-Since
 		If-Range If Lock-Token Overwrite Content-Range ETag X-Riak-If-Not-Modified X-Riak-Vclock
 		x_riak_vclock X-If-Match X-Goog-If-Generation-Match X-Amz-If-Match-Size X-Ms-Session-Token
 		X-Vold-Vector-Clock X-Garage-Causality-Token X-Cartwheel-Context Cartwheel_Context`) {
@@ -32,7 +32,7 @@ func TestUnsupportedConditionsAreRefused(t *testing.T) {
 	}
 
 	// Caches, proxies and tracing add these.
-	for _, name := range strings.Fields(`If-None-Match If-Modified-Since If-Range X-Forwarded-For
+	for name := range strings.FieldsSeq(`If-None-Match If-Modified-Since If-Range X-Forwarded-For
 		X-Cloud-Trace-Context X-Amz-Security-Token X-Verified-Client Notification Cache-Control`) {
 		sendRequest(t, "GET", key, "", name, `"x"`).expect(t, 200, "kept")
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
@@ -104,9 +105,7 @@ func (n *Net) Shaped(fault string) map[harness.Link]uint64 {
 		return nil
 	}
 	out := make(map[harness.Link]uint64, len(sh.affected))
-	for l, count := range sh.affected {
-		out[l] = count
-	}
+	maps.Copy(out, sh.affected)
 	return out
 }
 
