@@ -29,19 +29,21 @@ type Memory struct {
 	limitBytes int64
 	heapBytes  func() int64 // garbage included
 	collect    func()
+	now        func() time.Duration
 	reserved   atomic.Int64
 
 	seed  maphash.Seed
 	sizes [4096]atomic.Uint64 // 32 bits of a key's hash, then its size; a later key replaces it
 
 	lock     chan struct{} // held during a decision, which may wait for a garbage collection
-	futileAt time.Time     // end of the last collection that has not made room
+	pauseEnd time.Duration // of the pause after the last collection that has not made room
 }
 
-// NewMemory returns a Memory for a process whose Go runtime may use limitBytes.
-func NewMemory(limitBytes int64) *Memory {
+// NewMemory returns a Memory for a process whose Go runtime may use limitBytes. now is a monotonic
+// clock.
+func NewMemory(limitBytes int64, now func() time.Duration) *Memory {
 	return &Memory{
-		limitBytes: limitBytes, heapBytes: heapBytes, collect: runtime.GC,
+		limitBytes: limitBytes, heapBytes: heapBytes, collect: runtime.GC, now: now,
 		seed: maphash.MakeSeed(), lock: make(chan struct{}, 1),
 	}
 }
@@ -114,10 +116,10 @@ func (m *Memory) reserve(sizeBytes int, numerator, denominator int64) (release f
 	defer func() { <-m.lock }()
 
 	ok := fits()
-	if !ok && time.Since(m.futileAt) >= futileCollectionPause {
+	if !ok && m.now() >= m.pauseEnd {
 		m.collect()
 		if ok = fits(); !ok {
-			m.futileAt = time.Now()
+			m.pauseEnd = m.now() + futileCollectionPause
 		}
 	}
 	if !ok {

@@ -18,7 +18,8 @@ type fakeHeap struct {
 }
 
 func (h *fakeHeap) memory() *Memory {
-	m := NewMemory(600 * mebibyte)
+	began := time.Now()
+	m := NewMemory(600*mebibyte, func() time.Duration { return time.Since(began) })
 	m.heapBytes = func() int64 { return (h.live + h.garbage) * mebibyte }
 	m.collect = func() { h.garbage, h.collections = 0, h.collections+1 }
 	return m
@@ -80,7 +81,7 @@ func TestMemoryPausesAfterAFutileCollection(t *testing.T) {
 }
 
 func TestMemoryRemembersTheLastSizeOfLargeKeys(t *testing.T) {
-	m := NewMemory(mebibyte)
+	m := NewMemory(mebibyte, func() time.Duration { return 0 })
 	m.NoteSize("large", mebibyte)
 	m.NoteSize("small", 10)
 	if large, small := m.LastSize("large"), m.LastSize("small"); large != mebibyte || small != 0 {

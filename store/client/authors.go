@@ -108,7 +108,7 @@ func (f fileAuthors) take(key store.Key, fits func(crdt.Author) bool) crdt.Autho
 	if err != nil {
 		return crdt.Author{}
 	}
-	defer dir.Close()
+	defer func() { _ = dir.Close() }() // it was only read
 
 	names, _ := dir.Readdirnames(0)
 	prefix := f.prefix(key)

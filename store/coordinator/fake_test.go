@@ -105,7 +105,7 @@ func withClusterAndMemory(t *testing.T, self int, memoryBytes int64, f func(t *t
 		c.c, err = coordinator.New(coordinator.Options{
 			Self: c.self, Placement: c.placement, Replicas: layout.Replicas(), Local: fakeDisk{c},
 			Peers: fakePeers{c}, Detector: c, InFlight: 8, ObjectBuffer: true,
-			Memory: admission.NewMemory(memoryBytes),
+			Memory: admission.NewMemory(memoryBytes, func() time.Duration { return 0 }),
 			Now:    func() time.Duration { return time.Since(c.began) },
 			Keys: func(
 				_ context.Context, _ transition.Stamp, of store.NodeID, want storage.KeyRange,

@@ -40,7 +40,9 @@ func (k *Keeper) Watch(g Guard) { k.guard = g }
 // transition.ErrForked if the histories do not merge.
 func (k *Keeper) Merge(ctx context.Context, from store.Member, other transition.History) (transition.History, error) {
 	if k.guard.Disk == nil {
-		return k.Change(ctx, func(h transition.History) (transition.History, error) { return transition.Merge(h, other) })
+		return k.Change(ctx, func(h transition.History) (transition.History, error) {
+			return transition.Merge(h, other)
+		})
 	}
 
 	return k.changeAndRefill(ctx, func(h transition.History) (transition.History, error) {

@@ -500,7 +500,8 @@ func TestSweepOfAnotherClusterFencesNoNode(t *testing.T) {
 
 	k := open(t, &fakeDisk{}, initialHistory(t))
 	disk := watch(k, true)
-	if _, err := k.Merge(t.Context(), store.Member{}, foreign); !errors.Is(err, transition.ErrForked) || disk.fence != nil {
+	_, err = k.Merge(t.Context(), store.Member{}, foreign)
+	if !errors.Is(err, transition.ErrForked) || disk.fence != nil {
 		t.Errorf("got %v and the fence %v, want ErrForked and none", err, disk.fence)
 	}
 }

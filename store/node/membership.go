@@ -9,7 +9,6 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/admission"
 	"cartwheel/store/gossip"
-	"cartwheel/store/internal/trust"
 	"cartwheel/store/membership"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/transfer"
@@ -144,7 +143,8 @@ func (n *Node) confirmLayout(ctx context.Context) error {
 
 	for _, m := range n.placement.Now().Members() {
 		if missing() > 0 && !heard[m.ID] && n.detector.Readable(m.ID) {
-			isIntact := slices.ContainsFunc(n.askAboutDisks(ctx, m), func(d trust.PeerDisk) bool { return d.IntactAt > 0 })
+			disks := n.askAboutDisks(ctx, m)
+			isIntact := len(disks) == 1 && disks[0].IntactAt > 0
 			heard[m.ID] = n.gossip.Exchange(ctx, m) == nil
 			hasHeardIntact = hasHeardIntact || isIntact && heard[m.ID]
 		}

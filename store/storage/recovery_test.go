@@ -279,8 +279,8 @@ func TestDamageCountsOnlyPartitionsThatExist(t *testing.T) {
 	}
 }
 
-// The notes of a node that has discarded its data say that its database must be set aside. By the next start, an operator
-// has deleted it, and perhaps restored a backup in its place.
+// The notes of a node that has discarded its data say that its database must be set aside. By the
+// next start, an operator has deleted it, and perhaps restored a backup in its place.
 func TestDiscardedDatabaseIsReplacedByHand(t *testing.T) {
 	for _, restore := range []bool{false, true} {
 		d := newDisk("a")

@@ -137,7 +137,9 @@ func (r *Replica) Refill(ctx context.Context) error {
 
 // rights returns what the node may do now with a partition that is lost, or with another one.
 func (r *Replica) rights(lost bool) trust.Rights {
-	return trust.Decide(trust.Evidence{Refilling: lost, Fenced: r.Fenced() != nil, WriteFailed: r.writeErr.Load() != nil})
+	return trust.Decide(trust.Evidence{
+		Refilling: lost, Fenced: r.Fenced() != nil, WriteFailed: r.writeErr.Load() != nil,
+	})
 }
 
 // Healthy returns nil, or the error after which no more writes are accepted.

@@ -53,7 +53,7 @@ func startSizeServer(t *testing.T, memoryBytes int64) (s *sizeServer, address st
 			s.intercepted.Add(1)
 			return serve(ctx, request)
 		}))
-	limited := transport.LimitRequests(server, admission.NewMemory(memoryBytes))
+	limited := transport.LimitRequests(server, admission.NewMemory(memoryBytes, func() time.Duration { return 0 }))
 	storepb.RegisterKVServer(limited, s)
 	storepb.RegisterPeerServer(limited, s)
 	go func() { _ = server.Serve(l) }() // returns when the server is stopped
@@ -105,7 +105,7 @@ func TestLimitRequests(t *testing.T) {
 func TestLimitRequestsRefusesBeforeTheMessageArrives(t *testing.T) {
 	_, address := startSizeServer(t, math.MaxInt64)
 	body, sender := io.Pipe()
-	defer sender.Close()
+	defer func() { _ = sender.Close() }()
 	go func() { _, _ = sender.Write(binary.BigEndian.AppendUint32([]byte{0}, 100_000_000)) }()
 
 	plain := &http.Transport{Protocols: &http.Protocols{}}

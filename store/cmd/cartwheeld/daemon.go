@@ -142,8 +142,8 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 
 	alive := health.NewServer()
 	share := machine.NewShare()
-	memory := admission.NewMemory(debug.SetMemoryLimit(-1))
 	began := time.Now()
+	memory := admission.NewMemory(debug.SetMemoryLimit(-1), func() time.Duration { return time.Since(began) })
 	n, err := node.Open(node.Config{
 		ID:                store.NodeID(s.id),
 		Process:           self.process,
