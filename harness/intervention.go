@@ -19,8 +19,8 @@ type Intervention struct {
 	Down    []NodeID  `json:"down,omitempty"`    // stopped nodes that start only when the fault is healed
 	Full    []NodeID  `json:"full,omitempty"`    // nodes whose disks are full until the fault is healed
 	Abort   bool      `json:"abort,omitempty"`   // the join of the Spare is aborted at once
-	// the answer to fenced and unconfirmed nodes when the fault is healed: [KeepData], [DiscardData],
-	// or none
+	// the answer to fenced and unconfirmed nodes when the fault is healed: [KeepData],
+	// [DiscardData], or none
 	Answer string `json:"answer,omitempty"`
 }
 

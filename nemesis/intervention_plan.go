@@ -41,7 +41,8 @@ type interventionPlanner struct {
 	continues    []map[harness.NodeID]int
 	abandoned    map[int]bool // the backups whose history no disk has continued
 	oldestBackup int          // the first backup of the present cluster
-	// The nodes that have got a backup and no answer since. They may be fenced, and then do not gossip.
+	// The nodes that have got a backup and no answer since. They may be fenced, and then do not
+	// gossip.
 	mayBeFenced []harness.NodeID
 }
 

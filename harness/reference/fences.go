@@ -41,7 +41,8 @@ func awaitsDecision(st client.Status) bool { return st.Fenced || st.Unconfirmed 
 // confirmationWait is how long the operator waits for the other members to confirm a backup.
 const confirmationWait = 10 * time.Second
 
-// defaultAnswer returns what the manual advises for a node, or "" if there is nothing to decide yet.
+// defaultAnswer returns what the manual advises for a node, or "" if there is nothing to decide
+// yet.
 func defaultAnswer(st client.Status) string {
 	switch {
 	case st.Fenced:

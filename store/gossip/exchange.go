@@ -47,7 +47,8 @@ func (g *Gossip) Receive(ctx context.Context, m Message) (Message, error) {
 		return Message{}, fmt.Errorf("gossip of a node without a name: %w", store.ErrInvalid)
 	}
 
-	// Another cluster may still have this address in its layout, so a new node trusts only its seeds.
+	// Another cluster may still have this address in its layout, so a new node trusts only its
+	// seeds.
 	if !g.opts.Keeper.Now().Joined() && len(g.opts.Seeds) > 0 && !slices.Contains(g.opts.Seeds, m.From.Address) {
 		m.History = nil
 	}

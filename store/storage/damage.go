@@ -30,8 +30,8 @@ const (
 	// Format 2 adds a flag and a list of damaged directories that release 7997d1e may delete. Both
 	// are now written empty, and skipped when read.
 	damageFormat = 2
-	// Format 3 is read as format 2. So is format 4, in which the damaged directories are fenced; see
-	// [Replica.migrateFencedDirs].
+	// Format 3 is read as format 2. So is format 4, in which the damaged directories are fenced;
+	// see [Replica.migrateFencedDirs].
 	damageFormatFenced = 4
 )
 

@@ -107,8 +107,8 @@ func (r *Replica) readFence() (cause, err error) {
 	}
 }
 
-// migrateFencedDirs converts a directory that release 36a2983 has fenced. That release moved the old
-// data to damaged directories, and continued on new databases. Both are now fenced together. An
+// migrateFencedDirs converts a directory that release 36a2983 has fenced. That release moved the
+// old data to damaged directories, and continued on new databases. Both are now fenced together. An
 // interrupted migration is repeated.
 func (r *Replica) migrateFencedDirs(ctx context.Context) (cause, err error) {
 	cause = errors.New("its disk has missed a sweep")

@@ -87,8 +87,8 @@ func (r *Replica) beginRun() error {
 	return nil
 }
 
-// requireConfirmation adds a fence to a batch if the database is a copy. It needs none if it has one
-// already, or was restored as part of a new cluster.
+// requireConfirmation adds a fence to a batch if the database is a copy. It needs none if it has
+// one already, or was restored as part of a new cluster.
 func (r *Replica) requireConfirmation(e trust.Evidence, b *Batch) error {
 	if !e.IsCopy() || !r.opts.HasPeers {
 		return nil

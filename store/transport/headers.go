@@ -73,9 +73,9 @@ func (p Protocol) checkCompatible(ctx context.Context, self store.NodeID) error 
 		self, p, theirs, older, store.ErrProtocol)
 }
 
-// checkTarget returns an error if a call is meant for another node, or comes from another cluster. A
-// member that has lost its disk restarts with a new id at the same address. If it answered for the
-// old member, writes that the old member had acknowledged would seem to be missing.
+// checkTarget returns an error if a call is meant for another node, or comes from another cluster.
+// A member that has lost its disk restarts with a new id at the same address. If it answered for
+// the old member, writes that the old member had acknowledged would seem to be missing.
 func checkTarget(ctx context.Context, self store.NodeID, cluster uint64) error {
 	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 && called[0] != string(self) {
 		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self, store.ErrElsewhere)

@@ -72,8 +72,8 @@ type Services struct {
 	Disks       DiskComparer // default none
 	// DescribeDisk returns what replies to Ping say about the disk; default nothing.
 	DescribeDisk func() trust.PeerDisk
-	// CheckNotFenced returns the error with which the node refuses all calls of clients and peers, or
-	// nil; default none.
+	// CheckNotFenced returns the error with which the node refuses all calls of clients and peers,
+	// or nil; default none.
 	CheckNotFenced func() error
 	Behind         func(peer store.NodeID) // see PeersOptions
 

@@ -47,8 +47,8 @@ func queryAllMembers[T any](
 	return answers, layout, nil
 }
 
-// onlyInCluster makes a query fail on a node that serves another cluster, as when a restored cluster
-// has an address of the original one.
+// onlyInCluster makes a query fail on a node that serves another cluster, as when a restored
+// cluster has an address of the original one.
 func onlyInCluster[T any](
 	layout client.Layout, query func(context.Context, *client.Admin) (T, error),
 ) func(context.Context, *client.Admin) (T, error) {

@@ -24,7 +24,8 @@ type limitedListener struct {
 	log         *slog.Logger
 	open        *atomic.Int64
 	logThrottle oncePerSecond // of log lines
-	// evicts makes room for a new connection by closing an idle one. The server must run trackCalls.
+	// evicts makes room for a new connection by closing an idle one. The server must run
+	// trackCalls.
 	evicts bool
 	conns  sync.Map // the open connections, as keys of type *countedConn
 }
