@@ -172,7 +172,8 @@ var guaranteeTable = []guarantee{
 		checker:  "availability",
 		kinds:    []string{availability.Detour},
 		modes:    allModes,
-		note:     "in simulation; nodes may avoid each other for six seconds after a fault",
+		note: "in simulation; nodes may avoid each other for six seconds after a fault. A read that finds no " +
+			"value waits for the owners until they are known to be down",
 	},
 	{
 		property: "no valid request is rejected as invalid, and stored data can be read",

@@ -35,7 +35,7 @@ func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.R
 	if !m.timeline.FaultFree(r.Inv.Time-faultRecoveryTime, r.Done.Time) {
 		if took > faultLatencyMax && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
 			m.optionsOf(*r.Inv).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
-			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) {
+			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) && !m.mayAwaitOwners(r) {
 			return fmt.Sprintf("took %v, although enough nodes were in reach", took.Round(time.Millisecond))
 		}
 		return ""
@@ -50,6 +50,14 @@ func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.R
 		return "bypassed an owner without any fault"
 	}
 	return ""
+}
+
+// mayAwaitOwners reports whether a read that has found no value had to wait for owners, because the
+// nodes had yet to detect that they are down.
+func (m *availabilityModel) mayAwaitOwners(r calls.Call) bool {
+	isValue := func(s harness.Sibling) bool { return !s.Tombstone }
+	return !r.Inv.IsWrite() && !slices.ContainsFunc(r.Done.Siblings, isValue) &&
+		!m.timeline.Stable(r.Inv.Time, r.Done.Time)
 }
 
 func explainDelayOrFallback(r calls.Call, detour string) harness.Anomaly {

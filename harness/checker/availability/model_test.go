@@ -101,3 +101,28 @@ func TestRoutingClientMustLearnLayout(t *testing.T) {
 		})
 	}
 }
+
+// Only a read without a value may wait for owners, and only until they are known to be down.
+func TestReadWithoutValueMayAwaitOwners(t *testing.T) {
+	const s = time.Second
+	m := &availabilityModel{timeline: &timeline.Timeline{Windows: []timeline.Window{{
+		Fault: harness.Fault{Kind: "partition"}, Begun: 10 * s, From: 10 * s, LastConfirmedActive: 20 * s, To: 20 * s,
+	}}}}
+
+	for name, c := range map[string]struct {
+		op       harness.Op
+		siblings []harness.Sibling
+		want     bool
+	}{
+		"nothing":           {harness.Op{F: harness.Get, Time: 11 * s}, nil, true},
+		"a tombstone":       {harness.Op{F: harness.Get, Time: 11 * s}, []harness.Sibling{{Tombstone: true}}, true},
+		"a value":           {harness.Op{F: harness.Get, Time: 11 * s}, []harness.Sibling{{Value: "v"}}, false},
+		"nothing, and late": {harness.Op{F: harness.Get, Time: 15 * s}, nil, false},
+		"a put":             {harness.Op{F: harness.Put, Time: 11 * s}, nil, false},
+	} {
+		r := calls.Call{Inv: &c.op, Done: &harness.Op{Kind: harness.OK, Time: c.op.Time + s, Siblings: c.siblings}}
+		if got := m.mayAwaitOwners(r); got != c.want {
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 			t.Errorf("%s shows a default that means none:\n%s", c.Name(), help)
 		}
 		c.Flags().VisitAll(func(f *pflag.Flag) {
-			line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + ` `)
+			line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + `[ \[]`)
 			if n := len(line.FindAllString(help, -1)); n != 1 && !f.Hidden {
 				t.Errorf("%s --%s is listed %d times, want once", c.Name(), f.Name, n)
 			}

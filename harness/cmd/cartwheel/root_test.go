@@ -55,7 +55,7 @@ func TestExitCodes(t *testing.T) {
 		{name: "no such flag", args: []string{"test", "--tmie", "1s"}, code: exitUsage, says: "unknown flag"},
 		{
 			name: "malformed flag", args: []string{"test", "--time", "soon"}, code: exitUsage,
-			says: "invalid duration",
+			says: "must be a duration",
 		},
 		{
 			name: "malformed environment variable", env: map[string]string{"CARTWHEEL_TIME": "soon"},

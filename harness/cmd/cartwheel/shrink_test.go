@@ -28,7 +28,7 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 
 	for _, want := range []string{
 		"not-linearizable",
-		"to:     2 operations by 2 clients on 1 key, 1 fault, 3 nodes",
+		"to:     2 operations by 2 clients on 1 key, 0 faults, 3 nodes",
 		"no single part can be removed",
 		"repeat: bin/cartwheel shrink --budget 0s ",
 	} {

@@ -142,7 +142,8 @@ func TestReleasedDataIsReadable(t *testing.T) {
 		for id := range v.Members { // before any node has changed its directory
 			backups, to := filepath.Join(dir, id, "backups"), filepath.Join(restored, id)
 			backup := filepath.Join(backups, v.Backup)
-			if err := storage.RestoreBackup(vfs.Default, backup, to); err != nil {
+			err := storage.RestoreIntoNewCluster(vfs.Default, backup, to, "restored", store.NodeID(id), members(v))
+			if err != nil {
 				t.Fatalf("restore the backup of %s: %v", id, err)
 			}
 			archive := filepath.Join(backups, v.Archive)
