@@ -17,6 +17,18 @@ import (
 // stepsPerLayoutChange is the number of steps that every member takes in a sweep or other change.
 const stepsPerLayoutChange = 3
 
+// selfIn returns this node with the address at which it runs. That is the one in its settings,
+// unless these still name the members with which the cluster began, and the node has moved since.
+func (c Config) selfIn(h transition.History) store.Member {
+	self, _ := c.selfMember()
+	if moved, isMember := h.Member(c.ID); isMember && membership.CheckAddress(h, self) != nil {
+		if initial, err := c.initialHistory(); err == nil && initial.Cluster() == h.Cluster() {
+			return moved
+		}
+	}
+	return self
+}
+
 // admitDisk decides at the start whether a disk with the history h has to wait for a confirmation.
 // It refuses a copy that was started among other nodes, because it would call its original cluster.
 func (n *Node) admitDisk(ctx context.Context, h transition.History) error {

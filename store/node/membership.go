@@ -49,7 +49,7 @@ func (n *Node) openMembership() error {
 	}
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
-	n.members.self, _ = n.config.selfMember()
+	n.members.self = n.config.selfIn(h)
 	keeper.Watch(membership.Guard{Self: n.members.self, Disk: n.disk, Ask: n.askAboutDisks})
 	if err := n.admitDisk(context.Background(), h); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"cartwheel/store"
+	"cartwheel/store/client"
 	"cartwheel/store/node"
 	"cartwheel/store/storage"
 )
@@ -164,5 +165,16 @@ func TestDrillFencesNoNodeOfTheOriginal(t *testing.T) {
 
 		time.Sleep(time.Minute)
 		c.wantRead("n3", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
+	})
+}
+
+func TestMovedNodeRestartsWithItsFirstSettings(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		c.commitChange("n1", client.Wish{Kind: client.WishSet, Node: "n2", Address: "n2:7071"})
+		c.waitUntilSettled()
+
+		c.stop("n2")
+		c.start("n2")
+		c.put("n2", "cart", "milk", toAllThree)
 	})
 }

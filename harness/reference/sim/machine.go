@@ -110,7 +110,7 @@ func (v *machine) newSeams(p *nodeProcess) (NodeEnv, error) {
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
 	s := NodeEnv{
 		ID:             store.NodeID(harness.NodeAfterWipes(v.id, v.wipes)),
-		Address:        v.cluster.Address(v.id),
+		Address:        v.cluster.newestAddress(v.id),
 		Dir:            dataDir,
 		FS:             mount.FS(),
 		Disk:           mount.Wrap,
@@ -137,10 +137,6 @@ func (v *machine) newSeams(p *nodeProcess) (NodeEnv, error) {
 			m.Address = v.cluster.newestAddress(id)
 			s.Seeds = append(s.Seeds, m)
 		}
-	}
-
-	if s.Members == nil {
-		s.Address = v.cluster.newestAddress(v.id)
 	}
 
 	s.Peers = func(to store.Member) grpc.ClientConnInterface {

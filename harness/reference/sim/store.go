@@ -19,7 +19,10 @@ func Store(configure func(*node.Config)) Open {
 			configure(&c)
 		}
 
-		c.ID, c.Address, c.Members = s.ID, s.Address, s.Members
+		c.ID, c.Members = s.ID, s.Members
+		if len(s.Members) == 0 { // otherwise they have its address, or its first one
+			c.Address = s.Address
+		}
 		for _, m := range s.Seeds {
 			c.Seeds = append(c.Seeds, m.Address)
 		}
