@@ -36,7 +36,8 @@ func backupCommand(g *globalFlags) *cobra.Command {
 		Args:  requireArgs("a name"),
 		Long: "Make every member copy all its data to backups/NAME in its data directory, while it serves.\n" +
 			"The copies show slightly different moments. 'cartwheeld --restore DIR' starts a node from one of them.\n" +
-			"Anti-entropy then brings the writes that the backup lacks. The command fails if a copy is missing or incomplete.\n\n" +
+			"Anti-entropy then brings the writes that the backup lacks. " +
+			"The command fails if a copy is missing or incomplete.\n\n" +
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
