@@ -126,6 +126,9 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 	p.trackHistories(in, gossiping)
 
 	in.Answer = []string{harness.KeepData, harness.DiscardData, ""}[p.IntN(3)]
+	if f.Spare != "" && len(p.mayBeFenced) > 0 { // waiting for them would use up the calm period at the end
+		in.Answer = cmp.Or(in.Answer, harness.KeepData)
+	}
 	if p.mayBeFenced = mayBeFenced; in.Answer != "" {
 		p.mayBeFenced = without(mayBeFenced, without(p.nodes, in.Down))
 	}

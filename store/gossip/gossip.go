@@ -233,14 +233,18 @@ func (g *Gossip) runRound(ctx context.Context, number uint64) {
 		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
 	if seeds := g.otherSeeds(); len(seeds) > 0 && (len(peers) == 0 || number%uint64(g.opts.SeedEvery) == 0) {
-		to := store.Member{Address: seeds[g.opts.Rand.Named("gossip: seed", number)%uint64(len(seeds))]}
+		to := seeds[g.opts.Rand.Named("gossip: seed", number)%uint64(len(seeds))]
 		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
 }
 
-// pushHistory sends the history to a few members.
+// pushHistory sends the history to a few members. A node that has not joined asks a few seeds.
 func (g *Gossip) pushHistory(ctx context.Context) {
 	peers := g.peers()
+	if !g.opts.Keeper.Now().Joined() {
+		peers = g.otherSeeds()
+	}
+
 	_, digest := g.opts.Keeper.Encoded()
 	var work sync.WaitGroup
 	for i := 0; i < g.opts.Fanout && len(peers) > 0; i++ {
@@ -262,10 +266,10 @@ func (g *Gossip) peers() (out []store.Member) {
 	return out
 }
 
-func (g *Gossip) otherSeeds() (out []string) {
+func (g *Gossip) otherSeeds() (out []store.Member) {
 	for _, s := range g.opts.Seeds {
 		if s != g.opts.Self.Address {
-			out = append(out, s)
+			out = append(out, store.Member{Address: s})
 		}
 	}
 	return out

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,8 +28,9 @@ type GuardedDisk interface {
 // A Guard fences a disk when the history of another node shows that it is old. The disk then keeps
 // its own history, and tells it to nobody, until an operator keeps or discards its data.
 type Guard struct {
-	Self store.Member
-	Disk GuardedDisk
+	Self        store.Member
+	ClusterName string // from the node's settings; may be empty
+	Disk        GuardedDisk
 	// Ask asks nodes about their disks. It returns the states of those that have answered.
 	Ask func(ctx context.Context, nodes ...store.Member) []trust.PeerDisk
 }
@@ -47,6 +49,10 @@ func (k *Keeper) Merge(ctx context.Context, from store.Member, other transition.
 
 	return k.changeAndRefill(ctx, func(h transition.History) (transition.History, error) {
 		g := k.guard
+		if err := g.checkName(other); err != nil {
+			return h, fmt.Errorf("%w: %w", transition.ErrForked, err)
+		}
+
 		next, cause := transition.Merge(h, other)
 		switch swept := other.SweptBy(g.Self.ID, h); {
 		case cause != nil && !g.isAbandoned(ctx, h, other):
@@ -80,7 +86,7 @@ func (k *Keeper) Merge(ctx context.Context, from store.Member, other transition.
 func (k *Keeper) KeepData(ctx context.Context) error {
 	_, err := k.changeAndRefill(ctx, func(h transition.History) (transition.History, error) {
 		next := mergeOrReplace(h, k.heard)
-		if err := errors.Join(k.guard.checkFenced(), CheckAddress(next, k.guard.Self)); err != nil {
+		if err := errors.Join(k.guard.checkFenced(), k.guard.CheckSettings(next)); err != nil {
 			return h, err
 		}
 		k.heard = transition.History{}
@@ -98,12 +104,24 @@ func (k *Keeper) DiscardData(ctx context.Context) error {
 		}
 
 		var history []byte
-		if next := mergeOrReplace(h, k.heard); next.Joined() && CheckAddress(next, k.guard.Self) == nil {
+		if next := mergeOrReplace(h, k.heard); next.Joined() && k.guard.CheckSettings(next) == nil {
 			history = next.Encode()
 		}
 		return h, k.guard.Disk.Discard(ctx, history)
 	})
 	return err
+}
+
+// CheckSettings returns an error if a history contradicts the node's address or its cluster's name.
+func (g Guard) CheckSettings(h transition.History) error {
+	return cmp.Or(g.checkName(h), CheckAddress(h, g.Self))
+}
+
+func (g Guard) checkName(h transition.History) error {
+	if g.ClusterName == "" || !h.Joined() || h.HasName(g.ClusterName) {
+		return nil
+	}
+	return fmt.Errorf("the layout is not that of the cluster %q: %w", g.ClusterName, store.ErrInvalid)
 }
 
 // CheckAddress returns an error if the history knows a node only at another address.
@@ -158,10 +176,16 @@ func (k *Keeper) mayHoldDeletedValues(ctx context.Context, next transition.Histo
 // One node with a wrong disk or a wrong address must never convince the others of that.
 func (g Guard) isAbandoned(ctx context.Context, h, other transition.History) bool {
 	if _, isMember := other.Oldest().Layout.Member(g.Self.ID); !isMember || CheckAddress(other, g.Self) != nil ||
-		other.IsInitial() || other.Oldest().Layout.Partitions() != h.Oldest().Layout.Partitions() {
+		other.Oldest().Layout.Partitions() != h.Oldest().Layout.Partitions() {
 		return false
 	}
-	if other.Cluster() == h.Cluster() && len(h.Members()) == 1 {
+
+	switch {
+	case g.checkName(h) != nil:
+		return true
+	case other.IsInitial():
+		return false
+	case other.Cluster() == h.Cluster() && len(h.Members()) == 1:
 		return true // it has run alone on a disk from before the cluster grew
 	}
 
@@ -191,7 +215,7 @@ func (g Guard) askMembers(ctx context.Context, h transition.History) []trust.Pee
 // isConfirmedBy reports whether a member that lacks nothing has told this node the history next.
 // That member has taken part in every sweep, so a backup that is ahead of it is not confirmed.
 func (g Guard) isConfirmedBy(ctx context.Context, from store.Member, next transition.History) bool {
-	if !next.Coordinates(from.ID) || CheckAddress(next, g.Self) != nil {
+	if !next.Coordinates(from.ID) || g.CheckSettings(next) != nil {
 		return false
 	}
 	disks := g.Ask(ctx, from)

@@ -31,6 +31,9 @@ type Config struct {
 	// Members are all members of a new cluster, this node included. A layout on the disk takes
 	// precedence. Without Members the node asks Seeds and waits until an operator gives it a role.
 	Members []store.Member
+	// ClusterName sets a cluster apart from others with the same Members. A restored cluster needs
+	// one. A node with a name neither joins another cluster nor serves a disk of one.
+	ClusterName string
 	// host:port of some nodes of the cluster; default none: the node waits to be contacted
 	Seeds      []string
 	Partitions int // default ring.DefaultPartitions
@@ -196,5 +199,5 @@ func (c Config) initialHistory() (transition.History, error) {
 	if err != nil {
 		return transition.History{}, err
 	}
-	return transition.New(l), nil
+	return transition.NewNamed(c.ClusterName, l), nil
 }

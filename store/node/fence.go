@@ -31,16 +31,26 @@ func (c Config) selfIn(h transition.History) store.Member {
 
 // admitDisk decides at the start whether a disk with the history h has to wait for a confirmation.
 // It refuses a copy that was started among other nodes, because it would call its original cluster.
-func (n *Node) admitDisk(ctx context.Context, h transition.History) error {
+// It also refuses settings that lack the name of a restored cluster, because an empty disk would
+// begin another cluster with them.
+func (n *Node) admitDisk(ctx context.Context, g membership.Guard, h transition.History) error {
 	c := n.config
-	if moved := membership.CheckAddress(h, n.members.self); moved != nil {
-		if !slices.ContainsFunc(h.Members(), func(m store.Member) bool {
-			return slices.Contains(c.Members, m) || slices.Contains(c.Seeds, m.Address)
-		}) {
-			return fmt.Errorf("%w; the settings have no address of the disk's cluster: correct them, or start a "+
-				"copy of that cluster in an empty directory, with --restore DIR --new-cluster NAME", moved)
-		}
-		return n.disk.Fence(ctx, fmt.Errorf("%w, and %w", trust.ErrUnconfirmed, moved))
+	if name, err := n.disk.RestoredClusterName(); err != nil {
+		return err
+	} else if name != "" && c.ClusterName == "" {
+		return fmt.Errorf("the disk belongs to a restored cluster: keep --cluster-name %q in the node's settings: %w",
+			name, store.ErrInvalid)
+	}
+
+	isInSettings := func(m store.Member) bool {
+		return slices.Contains(c.Members, m) || slices.Contains(c.Seeds, m.Address)
+	}
+	if moved := membership.CheckAddress(h, g.Self); moved != nil && !slices.ContainsFunc(h.Members(), isInSettings) {
+		return fmt.Errorf("%w; the settings have no address of the disk's cluster: correct them, or start a copy of "+
+			"that cluster in an empty directory, with --restore DIR --new-cluster --cluster-name NAME", moved)
+	}
+	if mismatch := g.CheckSettings(h); mismatch != nil {
+		return n.disk.Fence(ctx, fmt.Errorf("%w, and %w", trust.ErrUnconfirmed, mismatch))
 	}
 
 	hasPeers := slices.ContainsFunc(h.Members(), func(m store.Member) bool { return m.ID != c.ID })

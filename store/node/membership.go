@@ -50,8 +50,9 @@ func (n *Node) openMembership() error {
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
 	n.members.self = n.config.selfIn(h)
-	keeper.Watch(membership.Guard{Self: n.members.self, Disk: n.disk, Ask: n.askAboutDisks})
-	if err := n.admitDisk(context.Background(), h); err != nil {
+	guard := membership.Guard{Self: n.members.self, ClusterName: n.config.ClusterName, Disk: n.disk, Ask: n.askAboutDisks}
+	keeper.Watch(guard)
+	if err := n.admitDisk(context.Background(), guard, h); err != nil {
 		return err
 	}
 
@@ -118,7 +119,8 @@ func (n *Node) startMembership() (err error) {
 		m.transfers.Changed()
 	})
 
-	if n.disk.Fenced() != nil { // ask several members at once for a confirmation
+	// A node that cannot serve yet asks several others at once.
+	if n.disk.Fenced() != nil || !n.placement.Now().Joined() {
 		n.gossip.Changed()
 	}
 	return nil

@@ -28,6 +28,7 @@ var five = []store.NodeID{"n1", "n2", "n3", "n4", "n5"}
 type cluster struct {
 	t       *testing.T
 	first   []store.NodeID // the initial members
+	name    string
 	net     *network
 	began   time.Time
 	nodes   map[store.NodeID]*node.Node
@@ -109,7 +110,7 @@ func (c *cluster) start(id store.NodeID) {
 	life := uint64(c.starts)
 	config := node.Config{
 		ID: id, Address: string(id) + ":7070", Members: first, Seeds: seeds, Partitions: 16,
-		Dir: "data", FS: c.disks[id],
+		Dir: "data", FS: c.disks[id], ClusterName: c.name,
 		Now: func() time.Duration { return time.Since(c.began) },
 		Rand: func(names ...uint64) uint64 {
 			h := fnv.New64a()

@@ -28,6 +28,7 @@ func (c *cluster) restoreAsNewCluster(name string, backups map[store.NodeID]*vfs
 		c.crash(id)
 	}
 
+	c.name = name
 	for _, id := range c.first {
 		fs := vfs.NewCrashableMem()
 		_, err := vfs.Clone(backups[id], fs, "data", "backup")
@@ -123,7 +124,6 @@ func TestAbandonedBackupNeverReachesTheRestoredCluster(t *testing.T) {
 	})
 }
 
-// An empty disk starts with the history of its settings, which is not that of a restored cluster.
 func TestEmptyDiskRefillsInARestoredCluster(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
 		c.put("n1", "cart", "milk", toAllThree)
@@ -134,6 +134,78 @@ func TestEmptyDiskRefillsInARestoredCluster(t *testing.T) {
 		c.start("n2")
 		c.waitUntilSettled()
 		c.wantRead("n2", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
+	})
+}
+
+// The empty disks take writes and restart before they meet the only node that has the old data.
+func TestEmptyMajorityStaysInARestoredCluster(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		c.put("n1", "cart", "milk", toAllThree)
+		c.restoreAsNewCluster("second", c.snapshotAll())
+		for _, id := range three {
+			c.crash(id)
+		}
+
+		empty := three[:2]
+		for _, id := range empty {
+			c.disks[id] = nil
+			c.start(id)
+		}
+		c.put("n1", "later", "eggs", store.WriteOptions{W: 2})
+		for _, id := range empty {
+			c.stop(id)
+			c.start(id)
+		}
+
+		c.start("n3")
+		for _, id := range empty {
+			c.wantFenced(id)
+			c.keepData(id)
+		}
+		c.waitUntilSettled()
+		all := store.ReadOptions{R: 3, Mode: store.Strict}
+		c.wantRead("n1", "cart", all, "milk")
+		c.wantRead("n3", "later", all, "eggs")
+	})
+}
+
+func TestOldDisksNeverFormTheAbandonedClusterAgain(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		good := c.snapshotAll()
+		c.put("n1", "mistake", "x", toAllThree)
+		abandoned := c.snapshotAll()
+		c.restoreAsNewCluster("second", good)
+		c.put("n1", "later", "eggs", toAllThree)
+
+		old := three[:2]
+		for _, id := range old {
+			c.crash(id)
+			c.disks[id] = abandoned[id]
+			c.start(id)
+			if _, err := c.client(id).Get(t.Context(), "mistake", store.ReadOptions{R: 1}); err == nil {
+				t.Errorf("%s answers a read from the abandoned disk", id)
+			}
+		}
+		for _, id := range old {
+			c.wantFenced(id)
+			c.discardData(id)
+		}
+
+		c.waitUntilSettled()
+		all := store.ReadOptions{R: 3, Mode: store.Strict}
+		c.wantRead("n1", "later", all, "eggs")
+		c.wantRead("n1", "mistake", all)
+	})
+}
+
+func TestNewClusterRefusesTheNameOfItsBackup(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		c.restoreAsNewCluster("second", c.snapshotAll())
+
+		err := storage.RestoreIntoNewCluster(c.snapshot("n1"), "data", "new", "second", "n1", members(three...))
+		if !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("got %v, want ErrInvalid", err)
+		}
 	})
 }
 
@@ -158,7 +230,7 @@ func TestDrillFencesNoNodeOfTheOriginal(t *testing.T) {
 			}
 			c.disks[host] = fs
 			c.configure = func(k *node.Config) {
-				k.ID, k.Dir, k.Members, k.Seeds = drill[i].ID, "new", drill, nil
+				k.ID, k.Dir, k.Members, k.Seeds, k.ClusterName = drill[i].ID, "new", drill, nil, "drill"
 			}
 			c.start(host)
 		}

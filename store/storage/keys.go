@@ -18,6 +18,7 @@ import (
 //	       m/flushed                                nothing; written to sync what was before it
 //	       m/history                                what the node knows of the cluster's layouts
 //	       m/restored                               the data come from a backup and were not opened since
+//	       m/cluster                                name of the new cluster that the data were restored into
 //	       m/owner                                  name of the node that has used this directory
 //	       m/fenced                                 why the node serves nothing; empty if it is unconfirmed
 //	       m/leaves                                 format of the leaves and the list index
@@ -36,6 +37,7 @@ var (
 	cleanShutdownKey      = []byte("m/clean")
 	historyKey            = []byte("m/history")
 	restoredFromBackupKey = []byte("m/restored")
+	clusterNameKey        = []byte("m/cluster")
 	dirOwnerKey           = []byte("m/owner")
 	fenceKey              = []byte("m/fenced")
 	leafFormatKey         = []byte("m/leaves")

@@ -49,9 +49,17 @@ func RestoreIntoNewCluster(fs vfs.FS, from, to, name string, self store.NodeID, 
 
 		b.Set(historyKey, h.Encode())
 		b.Set(restoredFromBackupKey, []byte(name))
+		b.Set(clusterNameKey, []byte(name))
 		b.Delete(fenceKey)
 		return nil
 	})
+}
+
+// RestoredClusterName returns the name with which RestoreIntoNewCluster has restored this data, or
+// "".
+func (r *Replica) RestoredClusterName() (string, error) {
+	name, _, err := r.data.Get(clusterNameKey)
+	return string(name), err
 }
 
 // restore copies a backup. mark adds the changes to its copy of the data to a batch.

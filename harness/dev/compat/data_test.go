@@ -44,6 +44,7 @@ type values struct {
 // A cluster runs today's nodes on an earlier release's data directories, in this process and
 // without a network.
 type cluster struct {
+	name  string
 	t     *testing.T
 	links map[string]*grpc.ClientConn // by address
 	ends  map[string]*bufconn.Listener
@@ -87,7 +88,7 @@ func (c *cluster) start(v values, id, dir string) {
 	n, err := node.Open(node.Config{
 		ID: store.NodeID(id), Members: members(v), Partitions: v.Partitions, N: 2, Dir: dir,
 		Now: func() time.Duration { return time.Since(began) }, Rand: randFor(dir),
-		Clock: c.clock, RepairInterval: -1,
+		ClusterName: c.name, Clock: c.clock, RepairInterval: -1,
 		HintInterval: 50 * time.Millisecond, ProbeInterval: 50 * time.Millisecond,
 		ReplicaTimeout: 5 * time.Second, FallbackAfter: 500 * time.Millisecond,
 		Peers:  func(m store.Member) node.Connection { return c.links[m.Address] },
@@ -219,6 +220,7 @@ func testExpiry(t *testing.T, v values, dir string) {
 // testBackup starts nodes from a backup, and restores a partition that was archived later.
 func testBackup(t *testing.T, v values, dir string) {
 	c := newCluster(t, v)
+	c.name = "restored"
 	for id := range v.Members {
 		c.start(v, id, filepath.Join(dir, id))
 	}

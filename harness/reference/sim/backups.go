@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,6 +57,7 @@ func (c *Cluster) RestoreBackup(ctx context.Context, r harness.Restore) error {
 		}
 		defer c.recordDiskChange(v)()
 
+		c.name = cmp.Or(r.NewCluster, c.name)
 		number := max(len(source.backups)-1-r.Age, 0)
 		c.recordEvent(trace.FaultChange, r.Node, fmt.Sprintf("its disk: backup %d of %s", number+1, r.From))
 		return v.disk.RestoreBackup(source.backups[number], dataDir, c.restoreProcedure(r))

@@ -43,6 +43,8 @@ type Cluster struct {
 	nodes map[harness.NodeID]*machine
 	added []harness.NodeID // machines added after Start, in order
 	tally wire.Tally       // accumulated over earlier runs of the network
+
+	name string // from the last restore of the whole cluster; guarded by lifecycleLock
 }
 
 var (

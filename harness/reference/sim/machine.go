@@ -111,6 +111,7 @@ func (v *machine) newSeams(p *nodeProcess) (NodeEnv, error) {
 	s := NodeEnv{
 		ID:             store.NodeID(harness.NodeAfterWipes(v.id, v.wipes)),
 		Address:        v.cluster.newestAddress(v.id),
+		ClusterName:    v.cluster.name,
 		Dir:            dataDir,
 		FS:             mount.FS(),
 		Disk:           mount.Wrap,

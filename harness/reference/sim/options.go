@@ -82,6 +82,8 @@ type Process interface {
 type NodeEnv struct {
 	ID      store.NodeID
 	Address string // where other nodes reach it
+	// ClusterName is empty until the cluster is restored as a whole.
+	ClusterName string
 	// Members are the cluster's initial nodes, in order. It is empty on a machine that was added
 	// or wiped.
 	Members []store.Member

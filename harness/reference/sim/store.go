@@ -19,7 +19,7 @@ func Store(configure func(*node.Config)) Open {
 			configure(&c)
 		}
 
-		c.ID, c.Members = s.ID, s.Members
+		c.ID, c.Members, c.ClusterName = s.ID, s.Members, s.ClusterName
 		if len(s.Members) == 0 { // otherwise they have its address, or its first one
 			c.Address = s.Address
 		}

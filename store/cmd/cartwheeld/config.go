@@ -52,7 +52,8 @@ type settings struct {
 	checkInterval        time.Duration
 	tombstoneGrace       time.Duration
 	restore              string
-	newCluster           string
+	newCluster           bool
+	clusterName          string
 	durabilityName       string
 	durability           store.Durability
 	objectBuffer         bool
@@ -125,9 +126,11 @@ func (s *settings) registerFlags(f *pflag.FlagSet) {
 		"time between rounds of anti-entropy; 0: off, only hints and reads repair")
 	f.StringVar(&s.restore, "restore", "",
 		"start from this backup, a directory that 'cartwheelctl backup' has created; --data must be empty")
-	f.StringVar(&s.newCluster, "new-cluster", "",
-		"with --restore: restore the whole cluster under this new name, apart from the original one;\n"+
-			"give all nodes the same name and the same --members")
+	f.BoolVar(&s.newCluster, "new-cluster", false,
+		"with --restore: restore the whole cluster apart from the original one;\n"+
+			"give all nodes the same --members, and the same new --cluster-name")
+	f.StringVar(&s.clusterName, "cluster-name", "",
+		"the name of a restored cluster, the same on every node and at every start")
 	f.StringVar(&s.durabilityName, "durability", "all",
 		"copies of a write that are on disk when it is acknowledged, unless the request sets it:\n"+
 			"all, one (the coordinator's copy) or none (with --object-buffer)")
@@ -278,8 +281,8 @@ func (s *settings) checkStorageFlags() (errs flagErrors) {
 		"--durability none loses acknowledged writes when power is lost: it needs --object-buffer")
 	errs.addIf(s.storage != "disk" && s.storage != "memory", "--storage is %q, want disk or memory", s.storage)
 	errs.addIf(s.storage == "memory" && s.restore != "", "--restore needs --storage disk")
-	errs.addIf(s.newCluster != "" && (s.restore == "" || len(s.memberList()) == 0),
-		"--new-cluster needs --restore, and --members with the addresses of all nodes")
+	errs.addIf(s.newCluster && (s.restore == "" || s.clusterName == "" || len(s.memberList()) == 0),
+		"--new-cluster needs --restore, --cluster-name, and --members with the addresses of all nodes")
 
 	for _, size := range []struct {
 		flag               string

@@ -84,10 +84,10 @@ func (s *settings) restoreBackup(log *slog.Logger) (err error) {
 	switch {
 	case s.restore == "":
 		return nil
-	case s.newCluster == "":
+	case !s.newCluster:
 		err = storage.RestoreBackup(vfs.Default, s.restore, s.data)
 	default:
-		err = storage.RestoreIntoNewCluster(vfs.Default, s.restore, s.data, s.newCluster, store.NodeID(s.id),
+		err = storage.RestoreIntoNewCluster(vfs.Default, s.restore, s.data, s.clusterName, store.NodeID(s.id),
 			s.memberList())
 	}
 
@@ -149,6 +149,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		Process:           self.process,
 		Address:           s.advertise,
 		Members:           s.memberList(),
+		ClusterName:       s.clusterName,
 		Seeds:             s.join,
 		Partitions:        s.partitions,
 		N:                 s.replicas,

@@ -106,7 +106,7 @@ func TestCopyAtAnotherAddressStartsOnlyAsANewCluster(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names --new-cluster", err)
 	}
 
-	startDaemon(t, nil, nodeAt(drill, "--restore", backup, "--new-cluster", "drill")...)
+	startDaemon(t, nil, nodeAt(drill, "--restore", backup, "--new-cluster", "--cluster-name", "drill")...)
 	layout, err := dialAdmin(drill).Ring(t.Context())
 	if err != nil || len(layout.Members) != 1 || layout.Members[0].Address != drill {
 		t.Errorf("got the members %v, %v; want only %s", layout.Members, err, drill)

@@ -2,36 +2,58 @@ package transition
 
 import (
 	"fmt"
-	"hash/fnv"
+	"hash/crc32"
+	"math"
 	"slices"
 
 	"cartwheel/store"
 	"cartwheel/store/ring"
 )
 
+// NewNamed is like New, for a cluster that may have a name. The upper half of such a cluster's id
+// derives from its name, and the lower half from its first layout.
+func NewNamed(name string, l *ring.Layout) History {
+	if name == "" {
+		return New(l)
+	}
+
+	first := newVersion(hashName(name), 1, Planned, l, nil)
+	return History{cluster: hashName(name)<<32 | first.ID&math.MaxUint32, live: []Version{first}}
+}
+
+// HasName reports whether the cluster was created with a name.
+func (h History) HasName(name string) bool { return h.cluster>>32 == hashName(name) }
+
+func hashName(name string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(name))) }
+
 // Restored returns the history of a new cluster that starts from backups with the history h. The
 // owners stay, and members gives all of them their new addresses.
 //
-// The id of the cluster derives from the name, the old id and the new layout. So all nodes compute
-// the same history, although their backups may know different sweeps, and it never merges with h or
-// with that of another restore. It begins with a sweep, which every other disk has missed.
+// The result continues the history that an empty disk begins with the same name and members. So all
+// nodes compute the same history, although their backups may know different sweeps, and it never
+// merges with h. It begins with a sweep, which every other disk has missed.
 func (h History) Restored(name string, members []store.Member) (History, error) {
-	if !h.Joined() {
+	switch {
+	case !h.Joined():
 		return h, fmt.Errorf("the backup belongs to no cluster: %w", store.ErrInvalid)
+	case name == "" || h.HasName(name):
+		return h, fmt.Errorf("want a new name for the cluster, got %q: %w", name, store.ErrInvalid)
 	}
 
 	l, err := withAddresses(h.Oldest().Layout, members)
 	if err != nil {
 		return h, err
 	}
+	initial, err := ring.New(ring.Options{Members: members, Partitions: l.Partitions(), Replicas: l.Replicas()})
+	if err != nil {
+		return h, err
+	}
 
-	parent := fnv.New64a()
-	fmt.Fprintf(parent, "%d %q", h.cluster, name)
-	first := newVersion(parent.Sum64(), 2, Sweep, l, nil)
-
-	restored := History{cluster: first.ID, live: []Version{first}, swept: first.Number}
+	restored := NewNamed(name, initial)
+	sweep := newVersion(restored.cluster^h.cluster, 2, Sweep, l, nil)
+	restored.live, restored.swept = []Version{sweep}, sweep.Number
 	for _, m := range members {
-		restored.ack = withRaisedEntry(restored.ack, m.ID, first.Number)
+		restored.ack = withRaisedEntry(restored.ack, m.ID, sweep.Number)
 	}
 	return restored, nil
 }
