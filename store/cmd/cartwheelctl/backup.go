@@ -80,9 +80,9 @@ func backupCommand(g *globalFlags) *cobra.Command {
 // checkBackupNameIsUnused prevents a backup whose copies are from different times. Restored
 // together, the older ones would bring deleted values back.
 func (g *globalFlags) checkBackupNameIsUnused(ctx context.Context, name string) error {
-	answers, _, err := queryAllMembers(ctx, g, withoutArguments((*client.Admin).Status))
+	answers, err := queryAllStatuses(ctx, g)
 	for _, a := range answers {
-		if slices.Contains(a.answer.Backups, name) {
+		if slices.Contains(a.status.Backups, name) {
 			return fmt.Errorf("%s has a backup %q already: choose another name", a.member.ID, name)
 		}
 	}

@@ -21,12 +21,14 @@ import (
 // A memberResponse is the answer of one member, or its error.
 type memberResponse[T any] struct {
 	member store.Member
+	status client.Status // from just before the query
 	answer T
 	err    error
 }
 
-// queryAllMembers asks every member at the same time, also those that are leaving. It fails only if
-// it cannot get the list of members.
+// queryAllMembers asks every member at the same time, also those that are leaving: first for its
+// status, and then with query, unless that is nil. It fails only if it cannot get the list of
+// members.
 func queryAllMembers[T any](
 	ctx context.Context, g *globalFlags, query func(context.Context, *client.Admin) (T, error),
 ) ([]memberResponse[T], client.Layout, error) {
@@ -40,17 +42,26 @@ func queryAllMembers[T any](
 	var wg sync.WaitGroup
 	for i, m := range members {
 		m.Address = g.adminAddress(m)
-		answers[i].member = m
-		wg.Go(func() { answers[i].answer, answers[i].err = queryMember(ctx, g, m, onlyInCluster(layout, query)) })
+		r := &answers[i]
+		r.member = m
+		wg.Go(func() { r.answer, r.err = queryMember(ctx, g, m, onlyInCluster(layout, &r.status, query)) })
 	}
 	wg.Wait()
 	return answers, layout, nil
 }
 
+// A statusResponse has only the status of a member, or its error.
+type statusResponse = memberResponse[struct{}]
+
+func queryAllStatuses(ctx context.Context, g *globalFlags) ([]statusResponse, error) {
+	answers, _, err := queryAllMembers[struct{}](ctx, g, nil)
+	return answers, err
+}
+
 // onlyInCluster makes a query fail on a node that serves another cluster, as when a restored
-// cluster has an address of the original one.
+// cluster has an address of the original one. Otherwise it stores the node's status in status.
 func onlyInCluster[T any](
-	layout client.Layout, query func(context.Context, *client.Admin) (T, error),
+	layout client.Layout, status *client.Status, query func(context.Context, *client.Admin) (T, error),
 ) func(context.Context, *client.Admin) (T, error) {
 	return func(ctx context.Context, a *client.Admin) (answer T, err error) {
 		s, err := a.Status(ctx)
@@ -59,6 +70,10 @@ func onlyInCluster[T any](
 		}
 		if s.Cluster != layout.Cluster && s.Cluster != 0 && layout.Cluster != 0 && !s.Fenced && !s.Unconfirmed {
 			return answer, errOtherCluster
+		}
+
+		if *status = s; query == nil {
+			return answer, nil
 		}
 		return query(ctx, a)
 	}
@@ -258,7 +273,7 @@ func statusCommand(g *globalFlags) *cobra.Command {
 		Short: "Show the state of every member",
 		Args:  requireArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).Status))
+			answers, err := queryAllStatuses(cmd.Context(), g)
 			if err != nil {
 				return err
 			}
@@ -274,7 +289,7 @@ func statusCommand(g *globalFlags) *cobra.Command {
 					list = append(list, statusJSON{Member: a.member.ID, Error: a.err.Error()})
 					continue
 				}
-				s := a.answer
+				s := a.status
 				list = append(list, newStatusJSON(a.member.ID, s))
 				rows = append(rows, []string{
 					string(s.Node), a.member.Address, memberStateText(s),

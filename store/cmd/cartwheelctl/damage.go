@@ -17,18 +17,18 @@ import (
 )
 
 // printDamage prints the damage that may need an operator, with the commands that resolve it.
-func printDamage(w io.Writer, answers []memberResponse[client.Status]) error {
+func printDamage(w io.Writer, answers []statusResponse) error {
 	var text strings.Builder
 	quarantined := map[store.Key][]store.NodeID{}
 	for _, a := range answers {
-		for _, key := range a.answer.Quarantined {
+		for _, key := range a.status.Quarantined {
 			quarantined[key] = append(quarantined[key], a.member.ID)
 		}
-		if a.answer.Fenced || a.answer.Unconfirmed {
-			text.WriteString(describeFence(a.member.ID, a.answer))
+		if a.status.Fenced || a.status.Unconfirmed {
+			text.WriteString(describeFence(a.member.ID, a.status))
 			continue
 		}
-		for _, dir := range a.answer.DamagedDirs {
+		for _, dir := range a.status.DamagedDirs {
 			fmt.Fprintf(&text, "%s keeps %s, which may have the only copy of some writes: "+
 				"see 'cartwheelctl salvage --help'\n", a.member.ID, dir)
 		}

@@ -11,12 +11,12 @@ import (
 
 func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
 	var out strings.Builder
-	err := printDamage(&out, []memberResponse[client.Status]{
-		{member: store.Member{ID: "n1"}, answer: client.Status{Quarantined: []store.Key{"a", "b\n"}}},
-		{member: store.Member{ID: "n2"}, answer: client.Status{
+	err := printDamage(&out, []statusResponse{
+		{member: store.Member{ID: "n1"}, status: client.Status{Quarantined: []store.Key{"a", "b\n"}}},
+		{member: store.Member{ID: "n2"}, status: client.Status{
 			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},
 		}},
-		{member: store.Member{ID: "n3"}, answer: client.Status{Fenced: true, Fault: "its disk has missed a sweep"}},
+		{member: store.Member{ID: "n3"}, status: client.Status{Fenced: true, Fault: "its disk has missed a sweep"}},
 	})
 
 	const want = `n2 keeps data.damaged, which may have the only copy of some writes: see 'cartwheelctl salvage --help'

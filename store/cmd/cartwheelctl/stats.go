@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/store"
-	"cartwheel/store/client"
 )
 
 func statsCommand(g *globalFlags) *cobra.Command {
@@ -22,7 +21,7 @@ func statsCommand(g *globalFlags) *cobra.Command {
 		Example: "  cartwheelctl stats hints\n  cartwheelctl stats --all",
 		Args:    optionalArg("prefix of names"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).Status))
+			answers, err := queryAllStatuses(cmd.Context(), g)
 			if err != nil {
 				return err
 			}
@@ -31,8 +30,8 @@ func statsCommand(g *globalFlags) *cobra.Command {
 			rows, names := [][]string{{"COUNTER"}}, []string{}
 			for _, a := range answers {
 				rows[0] = append(rows[0], string(a.member.ID))
-				byMember[a.member.ID] = a.answer.Counters
-				for name, n := range a.answer.Counters {
+				byMember[a.member.ID] = a.status.Counters
+				for name, n := range a.status.Counters {
 					wanted := strings.HasPrefix(name, strings.Join(args, "")) && (all || n > 0)
 					if wanted && !slices.Contains(names, name) {
 						names = append(names, name)
@@ -45,7 +44,7 @@ func statsCommand(g *globalFlags) *cobra.Command {
 				row := []string{name}
 				for _, a := range answers {
 					text := "-" // the member did not answer, or does not have this counter
-					if n, ok := a.answer.Counters[name]; ok {
+					if n, ok := a.status.Counters[name]; ok {
 						text = fmt.Sprint(n)
 					}
 					row = append(row, text)
