@@ -20,7 +20,7 @@ func (r *readRequest) noteOwnerResponse(resp replicaResponse) {
 		r.intactOwnerAnswers++
 	case errors.Is(resp.err, store.ErrReadOnly), errors.Is(resp.err, store.ErrWrongRing),
 		errors.Is(resp.err, store.ErrOverloaded):
-		r.fencedOwner = resp.node
+		r.withholdingOwner = resp.node
 	}
 }
 
@@ -31,22 +31,22 @@ func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
 	isPremature := r.options.NotFound == store.NotFoundBasicQuorum &&
 		slices.ContainsFunc(r.successes, func(resp replicaResponse) bool { return resp.lastResort })
 
-	for r.pending.hasAny() && (isPremature || r.mayBeFenced() || r.ownerMayHaveValue()) {
+	for r.pending.hasAny() && (isPremature || r.mayBeWithheld() || r.ownerMayHaveValue()) {
 		if r.awaitEvent(caller.Done()) == callerGone {
 			return r.interruptedError(caller)
 		}
 		r.mergeResponses()
 	}
 
-	if r.mayBeFenced() {
+	if r.mayBeWithheld() {
 		return fmt.Errorf("found nothing, but %s is fenced or overloaded, and may have the key: %w",
-			r.fencedOwner, r.report.quorumError(0))
+			r.withholdingOwner, r.report.quorumError(0))
 	}
 	return nil
 }
 
-func (r *readRequest) mayBeFenced() bool {
-	return r.fencedOwner != "" && r.intactOwnerAnswers == 0 && r.merged.IsZero()
+func (r *readRequest) mayBeWithheld() bool {
+	return r.withholdingOwner != "" && r.intactOwnerAnswers == 0 && r.merged.IsZero()
 }
 
 // ownerMayHaveValue reports whether the read has no value from fewer than R owners, and another

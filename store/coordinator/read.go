@@ -89,7 +89,7 @@ type readRequest struct {
 	merged       version.Set       // the result: the merge of successes at the last call of mergeResponses
 	repair       readRepair
 
-	fencedOwner        store.NodeID // an owner that withholds data, if any has answered so
+	withholdingOwner   store.NodeID // an owner that has answered that it is fenced or overloaded
 	intactOwnerAnswers int
 }
 

@@ -138,7 +138,7 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 				}
 
 				for _, p := range r.Lost() {
-					if err := r.Recovered(ctx, p, false); err != nil {
+					if err := r.Recovered(ctx, p); err != nil {
 						t.Fatalf("%s: %v", what, err)
 					}
 				}

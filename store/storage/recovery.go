@@ -45,8 +45,8 @@ func (r *Replica) DamagedDirs() []string {
 
 // Recovered records that all data that the other owners have for a partition was merged here, so
 // that the partition can be read again. After the last lost partition, it deletes the damaged
-// directories that are redundant. The last argument is ignored.
-func (r *Replica) Recovered(ctx context.Context, p ring.Partition, _ bool) error {
+// directories that are redundant.
+func (r *Replica) Recovered(ctx context.Context, p ring.Partition) error {
 	if err := r.gate.enter(ctx); err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func flushData(t *testing.T, r *Replica) {
 func finishRecovery(t *testing.T, r *Replica, want ...string) {
 	t.Helper()
 	for _, p := range r.Lost() {
-		if err := r.Recovered(t.Context(), p, false); err != nil {
+		if err := r.Recovered(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -273,7 +273,7 @@ func TestDamageCountsOnlyPartitionsThatExist(t *testing.T) {
 		if text, lost := r.DamageAmong(2); !strings.HasSuffix(text, want) || lost != 2-p {
 			t.Errorf("got %q and %d, want %q and %d", text, lost, want, 2-p)
 		}
-		if err := r.Recovered(t.Context(), ring.Partition(p), false); err != nil {
+		if err := r.Recovered(t.Context(), ring.Partition(p)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -45,8 +45,7 @@ type Recoverer interface {
 	// Lost returns the partitions of which records may be missing because files were damaged.
 	Lost() []ring.Partition
 	// Recovered records that all data that the other owners have for a partition was merged here.
-	// The last argument is always false.
-	Recovered(ctx context.Context, p ring.Partition, _ bool) error
+	Recovered(ctx context.Context, p ring.Partition) error
 }
 
 // Peers sends requests to other nodes.

@@ -62,7 +62,7 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 			return context.Cause(ctx)
 		}
 		if err == nil && unconfirmed == nil && slices.Equal(owners, t.otherOwners(t.opts.Placement.Now(), p)) {
-			err = local.Recovered(ctx, p, false)
+			err = local.Recovered(ctx, p)
 		}
 		errs = append(errs, err)
 	}
