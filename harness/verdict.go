@@ -111,7 +111,8 @@ type Anomaly struct {
 	At        time.Duration `json:"at,omitempty"`
 	// of a crash: the place in the store's code, or what else tells it from other crashes
 	Site string `json:"site,omitempty"`
-	// of a crash: less exact sites that also name it, such as its site in earlier releases
+	// less exact sites that also name it, such as its site in earlier releases; or such kinds, if it
+	// has no site
 	Aliases []string `json:"aliases,omitempty"`
 	// of a failure to recover: no node had exited for good, so a crash does not explain it
 	AllRunning bool `json:"all_running,omitempty"`

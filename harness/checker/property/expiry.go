@@ -143,6 +143,12 @@ type expiryCheck struct {
 	vanished         int                      // values that were never shown again
 	vanishedExamples []func() harness.Anomaly // only the first, because each keeps its batch in memory
 	reappeared       int                      // misses after which the value was shown again
+
+	// A value with a TTL vanished early, and no fault that loses data came between its last read and
+	// the miss.
+	vanishedByItself bool
+	// Values that vanished early are reported as lost writes, see [expiryCheck.lostWithOthers].
+	vanishedAreLost bool
 }
 
 func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
@@ -178,7 +184,27 @@ func (c *expiryCheck) confirmUnlessAppliedTwice(k *keyHistory) {
 }
 
 func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
-	c, puts := e.newCheck(h.Outline()), make(putsByTTL)
+	c := e.newCheck(h.Outline())
+	f := c.run(keys)
+	if !c.lostWithOthers() {
+		return f
+	}
+
+	c = e.newCheck(h.Outline())
+	c.vanishedAreLost = true
+	return c.run(keys)
+}
+
+// lostWithOthers reports whether the values that vanished early are lost writes. That is so if several
+// values are gone, and a fault that loses data explains each of those with a TTL.
+func (c *expiryCheck) lostWithOthers() bool {
+	early, lost := c.found.Counts[ExpiredEarly], c.found.Counts[replica.LostWrite]
+	return early > 0 && early+lost > 1 && !c.vanishedByItself
+}
+
+// run checks all keys. It may be called only once.
+func (c *expiryCheck) run(keys iter.Seq[*keyHistory]) harness.Finding {
+	puts := make(putsByTTL)
 	for k := range keys {
 		c.confirmUnlessAppliedTwice(k)
 		puts.add(k)
@@ -234,6 +260,14 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 
 // addAnomaly counts an anomaly, and the violation of its claim.
 func (c *expiryCheck) addAnomaly(kind string, rank int, explain func() harness.Anomaly) {
+	if explainEarly := explain; kind == ExpiredEarly && c.vanishedAreLost {
+		kind, explain = replica.LostWrite, func() harness.Anomaly {
+			a := explainEarly()
+			a.Aliases = []string{ExpiredEarly} // users' lists of known failures have that name
+			return a
+		}
+	}
+
 	c.found.Add(kind, rank, explain)
 	switch {
 	case kind == OutlivedTTL, kind == OldValueAfterExpiry:
@@ -449,6 +483,10 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 		returns := slices.ContainsFunc(reads[i:], reflects) || isFinal && slices.ContainsFunc(final, reflects)
 		kind := c.kindOfMiss(k, w, r, returns)
 		explain := func() harness.Anomaly { return c.explain(k, w, r) }
+		if kind == ExpiredEarly && !c.mayBeLostToFault(w, reads) {
+			c.vanishedByItself = true
+		}
+
 		switch {
 		case forbidsStaleReads(c.model) && !c.losses.overlaps(w.inv.Time, r.end), isFinal && !c.converging:
 			c.addAnomaly(kind, len(k.acked), explain)
@@ -475,6 +513,22 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 		c.staleReadCases.Pass()
 	}
 	return false
+}
+
+// mayBeLostToFault reports whether a fault that loses data came between the last sign of a write and the
+// next read.
+func (c *expiryCheck) mayBeLostToFault(w *operation, reads []*operation) bool {
+	seen := w.inv.Time
+	for _, r := range reads {
+		if w.isShownBy(r) {
+			seen = max(seen, r.inv.Time)
+		}
+	}
+
+	next := slices.IndexFunc(reads, func(r *operation) bool { return r.inv.Time > max(seen, w.effectiveBy()) })
+	return next >= 0 && slices.ContainsFunc(c.faults, func(f timeline.Window) bool {
+		return f.Begun <= reads[next].end && timeline.MayLose([]timeline.Window{f}, seen)
+	})
 }
 
 // kindOfMiss returns the kind of anomaly for the read r, which misses the write w. returns says

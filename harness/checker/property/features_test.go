@@ -241,3 +241,35 @@ func TestExpiryNamesOnlyThePropertiesThatItChecks(t *testing.T) {
 		}
 	})
 }
+
+func TestValuesThatAreLostTogetherHaveNotExpiredEarly(t *testing.T) {
+	const (
+		written = "0 put x a ok; 0 put y b ok; 1 get x ok sees=a; 1 get y ok sees=b; "
+		kill    = "fault f1 inject kill all nodes=n1; fault f1 heal; "
+		pause   = "fault f1 inject pause all nodes=n1; fault f1 heal; "
+		gone    = "1 get x ok; 1 get y ok"
+	)
+	for script, want := range map[string]string{
+		written + kill + gone:                            "map[lost-write:2]",
+		written + gone:                                   "map[expired-early:2]",
+		written + pause + gone:                           "map[expired-early:2]",
+		written + kill + "1 get x ok; 1 get y ok sees=b": "map[expired-early:1]",
+		written + "1 get x ok; " + kill + gone:           "map[expired-early:2]",
+		written + kill + "1 get x ok sees=a; " + gone:    "map[expired-early:2]",
+	} {
+		h := historyOf(t, script)
+		for i := range h {
+			if h[i].F == harness.Put {
+				h[i].TTL = time.Hour
+			}
+		}
+
+		f := property.ExpiryOf(harness.Terms{Model: harness.Quorum}).Checker().Check(t.Context(), h)
+		if got := fmt.Sprint(f.Counts); got != want || f.Verdict != harness.Invalid {
+			t.Fatalf("%s: got %s with %s, want invalid with %s", script, f.Verdict, got, want)
+		}
+		if a := f.Anomalies[0]; a.Kind != property.ExpiredEarly && !slices.Contains(a.Aliases, property.ExpiredEarly) {
+			t.Errorf("%s: got the aliases %q, want the kind that earlier releases reported", script, a.Aliases)
+		}
+	}
+}

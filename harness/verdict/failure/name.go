@@ -83,11 +83,15 @@ func Parse(name string) Signature {
 	return s
 }
 
-// Names returns the texts by which a name can refer to this symptom, the exact one first. A crash or
-// a clock collision also has the less exact names that earlier releases gave it, because users'
-// files contain them.
+// Names returns the texts by which a name can refer to this symptom, the exact one first. Some
+// symptoms also have the less exact names that earlier releases gave them, because users' files
+// contain those.
 func (s Symptom) Names() []string {
 	names := append([]string{s.String()}, anomalykind.Of(s.Kind).EarlierIDs...)
+	if s.Site == "" {
+		return append(names, s.Aliases...)
+	}
+
 	for _, site := range s.Aliases {
 		names = append(names, Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String())
 	}
