@@ -69,9 +69,16 @@ func (p Plan) EarlierNames(g Group) []string {
 }
 
 // SeenBefore returns what earlier hunts have recorded about a failure. The size is the largest
-// under any of the failure's names.
+// under any of the failure's names. A name with several kinds of fault may have had only one of them
+// before, because earlier releases chose one, and because shrinking removes needless faults.
 func (p Plan) SeenBefore(g Group) (before Seen, found bool) {
-	for _, name := range p.EarlierNames(g) {
+	names, s := p.EarlierNames(g), failure.Parse(g.Name)
+	for _, kind := range s.Kinds {
+		s.Kinds = []string{kind}
+		names = append(names, s.String())
+	}
+
+	for _, name := range names {
 		if !found {
 			before, found = p.Earlier[name]
 		}

@@ -59,7 +59,7 @@ func (p huntPage) knownFailures() failure.Known {
 // inexactEntryNote says if the list has a crash only under a less exact name.
 func (p huntPage) inexactEntryNote(g hunt.Group) string {
 	exact := g.Symptom().String()
-	if len(g.Aliases) == 0 || p.knownFailures().Mentions(exact) {
+	if g.Site == "" || len(g.Aliases) == 0 || p.knownFailures().Mentions(exact) {
 		return ""
 	}
 	return fmt.Sprintf("This entry matches every such crash. The exact name of this one is %q.", exact)
@@ -80,15 +80,17 @@ func (p huntPage) missingControlNote(name string) string {
 	return "Every run had this kind of fault, so this entry may have hidden a new failure."
 }
 
-// otherCausesNote says if faults that the name does not mention may have caused the failure.
+// otherCausesNote says if the name does not settle which kind of fault has caused the failure.
 func otherCausesNote(g hunt.Group) string {
-	switch {
+	switch kinds := failure.Parse(g.Name).Kinds; {
+	case len(kinds) > 1:
+		return "The example has several kinds of fault. The name lists them all, although one may be enough."
 	case !g.MayHaveOtherCause:
 		return ""
-	case len(failure.Parse(g.Name).Kinds) == 0:
+	case len(kinds) == 0:
 		return "The run had faults, but nothing shows that the failure needs them."
 	}
-	return "Several kinds of fault came before the failure. The name has the closest one."
+	return "The name has the fault of the example, but other kinds of fault came before it."
 }
 
 // unprovenFaultNote says if the hunt has not shown that a failure needs the fault in its name.

@@ -102,6 +102,25 @@ func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 	}
 }
 
+// An earlier release has saved the test under a fault that the example lacks, or under another kind.
+func TestRegressionTestOfAnEarlierReleaseStillFails(t *testing.T) {
+	c := caseUnder("kill", "pause")
+	c.Faults[0].ID, c.Faults[1].ID = "f1", "f2"
+	run := Runner(func(_ context.Context, c Case) (harness.Result, error) {
+		res := resultWithAnomaly(c.Run, "lost-write")
+		res.Findings[0].Anomalies = []harness.Anomaly{
+			{Kind: "lost-write", Faults: []string{"f1"}, Aliases: []string{"expired-early"}},
+		}
+		return res, nil
+	})
+
+	for _, c.Failure = range []string{"lost-write under pause", "expired-early under kill"} {
+		if got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != harness.Invalid {
+			t.Errorf("%s: got %+v, %v; want the failure to be back", c.Failure, got, err)
+		}
+	}
+}
+
 func TestKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 	for _, row := range []struct {
 		listed string

@@ -48,7 +48,7 @@ func (f Failure) Caveat() string {
 			return "This example points to clock skew, and not to the " + kind + " fault."
 		case slices.ContainsFunc(f.faults, endsWithRestart):
 			return "The " + kind + " fault ended with a restart of its nodes, which alone may be the cause."
-		case len(f.Ops) > 0 && scoreCause(kind, []Instance{f.Instance}).near == 0:
+		case len(f.Ops) > 0 && !slices.Contains(FaultKinds(f.faultsThat(f.isPartOfExample)), kind):
 			return "No " + kind + " fault was active at the time of this example."
 		}
 	}

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/cause"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/verdict"
 	"cartwheel/workloads/together"
@@ -119,14 +121,13 @@ func (in Instance) Scope() string {
 // agrees if the name has one, and every kind of fault in the name is a possible cause.
 func (in Instance) Is(name string) bool {
 	s := Parse(name)
-	return in.HasName(s.Symptom) && (s.Workload == "" || s.Workload == in.Scope()) &&
-		!slices.ContainsFunc(s.Kinds, func(kind string) bool { return !slices.Contains(in.Possible, kind) })
+	return in.HasName(s.Symptom) && (s.Workload == "" || s.Workload == in.Scope()) && containsAll(in.Possible, s.Kinds)
 }
 
 // Among returns the name that fits the instance best, or "" if none matches. A name that needs no
 // fault is preferred, because it explains the instance without any assumption.
 func (in Instance) Among(names []string) (best string) {
-	var most causeScore
+	most := -1
 	for _, name := range names {
 		if !in.Is(name) {
 			continue
@@ -135,36 +136,70 @@ func (in Instance) Among(names []string) (best string) {
 		if len(kinds) == 0 {
 			return name
 		}
-		s := scoreCause(likeliestCause(kinds, []Instance{in}), []Instance{in})
-		if best == "" || s.compare(most) > 0 {
-			best, most = name, s
+		if rank := in.scoreCause(in.likeliestCause(kinds)).rank(); rank > most {
+			best, most = name, rank
 		}
 	}
 	return best
 }
 
-// suspectedFaultKinds returns the kinds of fault that may appear in the name of a new failure.
-// Usually these are all the kinds in Possible. For a lost write, suspects omits the faults that
-// began after a read had already missed the write. Such a fault remains a possible cause, because
-// that read may only have been stale. But the report's explanation of the loss does not mention the
-// fault.
+// suspectedFaultKinds returns the sorted kinds of fault that the name of a new failure may blame for
+// the instance. They are the first of these that exist:
+//
+//   - the clock faults, if skew explains the anomaly;
+//   - the faults of its example;
+//   - the faults from which the store was recovering;
+//   - all possible faults.
 func (in Instance) suspectedFaultKinds() []string {
-	explained := in.Kind == "lost-write" && in.Faults != nil
-	if !explained || len(in.faults) == 0 || in.Checker == earlierKeysChecker {
+	if len(in.faults) == 0 || in.Checker == earlierKeysChecker {
 		return in.Possible
 	}
-	faults := in.faults
-	for len(faults) > 0 && !slices.Contains(in.Near, faults[len(faults)-1].ID) {
-		faults = faults[:len(faults)-1]
+
+	isSkew := func(f harness.Fault) bool { return in.Anomaly.Cause == cause.ClockSkew && f.Does(harness.SkewsClocks) }
+	for _, isSuspect := range []func(harness.Fault) bool{isSkew, in.isPartOfExample, in.isNear} {
+		if suspects := in.faultsThat(isSuspect); len(suspects) > 0 {
+			return FaultKinds(suspects)
+		}
 	}
-	return FaultKinds(faults)
+
+	// A fault that began after a read had missed a write remains a possible cause of the loss,
+	// because that read may only have been stale. But the example does not show it.
+	if in.Kind == "lost-write" && in.Faults != nil {
+		return nil
+	}
+	return in.Possible
+}
+
+func (in Instance) faultsThat(match func(harness.Fault) bool) (found []harness.Fault) {
+	for _, f := range in.faults {
+		if match(f) {
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+func (in Instance) isNear(f harness.Fault) bool { return slices.Contains(in.Near, f.ID) }
+
+// isPartOfExample reports whether a fault was active during the instance's operations, or may have
+// destroyed the data that they lack.
+func (in Instance) isPartOfExample(f harness.Fault) bool {
+	return slices.Contains(in.Faults, f.ID) || in.isNear(f) && in.lacksData() && cause.DestroysData(f)
+}
+
+// lacksData reports whether the anomaly is about data that stays missing, and not about one wrong
+// response or an exit.
+func (in Instance) lacksData() bool {
+	return !cause.IsImmediateViolation(in.Kind) && in.Kind != crash.UnexplainedExit
 }
 
 // isExampleOf reports whether a report can show the instance as an example of a name.
 func (in Instance) isExampleOf(name string) bool {
-	return in.Is(name) && !slices.ContainsFunc(Parse(name).Kinds, func(kind string) bool {
-		return !slices.Contains(in.suspectedFaultKinds(), kind)
-	})
+	return in.Is(name) && containsAll(in.suspectedFaultKinds(), Parse(name).Kinds)
+}
+
+func containsAll(kinds, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(kind string) bool { return !slices.Contains(kinds, kind) })
 }
 
 // hasOtherCauses takes a name that matches the instance, and reports whether a kind of fault that
@@ -184,5 +219,5 @@ func (in Instance) Cause(name string) string {
 	if len(kinds) == 0 {
 		return ""
 	}
-	return likeliestCause(kinds, []Instance{in})
+	return in.likeliestCause(kinds)
 }

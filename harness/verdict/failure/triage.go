@@ -1,6 +1,8 @@
 package failure
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"strings"
 )
@@ -34,7 +36,7 @@ func (t *Triage) Classify(instances []Instance) (failures []Failure) {
 			f.Name, f.Known = t.Known.EntryOf(listed), true
 			f.Unsure = strings.Contains(listed, withoutFaults) && len(in.Possible) > 0
 		} else {
-			f.Name = t.bestMatchAmongNew(in, names)
+			f.Name = cmp.Or(t.nameWithExample(in), t.bestMatchAmongNew(in, names))
 			f.Unsure = in.hasOtherCauses(f.Name)
 		}
 		same := func(other Failure) bool { return other.Name == f.Name }
@@ -57,23 +59,29 @@ func (t *Triage) Classify(instances []Instance) (failures []Failure) {
 // from t.New, and adds to t.New the names that it has to create. Each returned name has an example
 // among the instances.
 func (t *Triage) chooseNames(instances []Instance) []string {
-	names := slices.DeleteFunc(slices.Clone(t.New), func(name string) bool {
-		return !hasExample(instances, name)
-	})
 	for {
+		var names []string
+		for _, in := range instances {
+			if name := t.nameWithExample(in); name != "" {
+				names = append(names, name)
+			}
+		}
+
 		unnamed := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
 			return t.bestMatchAmongNew(in, names) != ""
 		})
 		if len(unnamed) == 0 {
 			return names
 		}
-		name := t.proposeName(unnamed).String()
-		names, t.New = append(names, name), append(t.New, name)
+		t.New = append(t.New, t.proposeName(unnamed).String())
 	}
 }
 
-func hasExample(instances []Instance, name string) bool {
-	return slices.ContainsFunc(instances, func(in Instance) bool { return in.isExampleOf(name) })
+// nameWithExample returns the best of the new names of which an instance is an example, or "".
+func (t *Triage) nameWithExample(in Instance) string {
+	return t.bestMatchAmongNew(in, slices.DeleteFunc(slices.Clone(t.New), func(name string) bool {
+		return !in.isExampleOf(name)
+	}))
 }
 
 // bestMatchAmongNew is [Instance.Among] for the names of new failures. It skips names that are less
@@ -90,10 +98,9 @@ func (t *Triage) Mentions(symptom string) bool {
 	return t.Known.Mentions(symptom) || anyMentionsSymptom(t.New, symptom)
 }
 
-// proposeName returns a name for the symptom of the first unnamed instance. Among the instances
-// with that symptom, the name is chosen to match the one with the fewest possible kinds of fault.
-// The name has at most one kind of fault, because a needless kind would make the same bug look new
-// in the next hunt.
+// proposeName returns a name for the symptom of the first unnamed instance. The name has all kinds
+// of fault of its example, because nothing says which of them is the cause. But a needless kind
+// would make the same bug look new in the next hunt, so the example is an instance with few kinds.
 func (t *Triage) proposeName(unnamed []Instance) Signature {
 	s := Signature{Symptom: unnamed[0].String()}
 	if t.AlwaysNameWorkload {
@@ -103,17 +110,27 @@ func (t *Triage) proposeName(unnamed []Instance) Signature {
 	alike := slices.DeleteFunc(slices.Clone(unnamed), func(in Instance) bool {
 		return in.String() != s.Symptom || t.AlwaysNameWorkload && in.Workload != s.Workload
 	})
-	first := slices.MinFunc(alike, func(a, b Instance) int { return len(a.Possible) - len(b.Possible) })
-	kinds := slices.DeleteFunc(slices.Clone(first.Possible), func(kind string) bool {
-		return !hasExample(alike, Name(s.Symptom, []string{kind}))
-	})
-	elsewhere := func(in Instance) bool { return len(in.Possible) == 0 && in.Workload != first.Workload }
-	switch {
+	example := slices.MinFunc(alike, compareAsExamples)
+	elsewhere := func(in Instance) bool { return len(in.Possible) == 0 && in.Workload != example.Workload }
+	switch kinds := example.suspectedFaultKinds(); {
 	case symptomWithSite.MatchString(s.Symptom):
 	case len(kinds) > 0:
-		s.Kinds = []string{likeliestCause(kinds, alike)}
+		s.Kinds = kinds
 	case t.WorkloadIfFaultFree && !slices.ContainsFunc(alike, elsewhere):
-		s.Workload = first.Workload
+		s.Workload = example.Workload
 	}
 	return s
+}
+
+// compareAsExamples puts first the instances that came before any fault, and then those that point
+// to the fewest kinds. An instance that came after faults and points to none is last, because the
+// name that it suggests would match under every fault.
+func compareAsExamples(a, b Instance) int {
+	rank := func(in Instance) int {
+		if kinds := len(in.suspectedFaultKinds()); kinds > 0 || len(in.Possible) == 0 {
+			return kinds
+		}
+		return math.MaxInt
+	}
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(len(a.Possible), len(b.Possible)))
 }

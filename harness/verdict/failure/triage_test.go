@@ -56,12 +56,12 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		{"", "", failedRun("kill power", findingWithAnomaly(unique, "lost-write", "kill power", "")), "lost-write under power?"},
 		{
 			"", "", failedRun("power disk", findingWithAnomaly("crashes", "unexplained-exit", "power disk", "")),
-			"unexplained-exit under disk?",
+			"unexplained-exit under disk,power",
 		},
 		{
 			"", "", failedRun("kill membership packet",
 				findingWithAnomaly(unique, stale, "kill membership packet", "")),
-			"stale-read under membership?",
+			"stale-read under kill,membership,packet",
 		},
 		{
 			"", "", failedRun("kill", findingWithAnomaly("crashes", "crash in f", "kill", ""),
@@ -218,6 +218,63 @@ func TestNameAgreesWithItsExample(t *testing.T) {
 	}
 }
 
+// exampleUnder returns a finding with an anomaly whose operations had the active faults.
+func exampleUnder(checker, kind, active, near string) harness.Finding {
+	f := findingWithAnomaly(checker, kind, active+" "+near, "")
+	f.Anomalies[0].Ops, f.Anomalies[0].Faults = []int{1}, strings.Fields(active)
+	return f
+}
+
+// Each case has the name that earlier releases gave it. That name must not be reused for a new
+// failure, but must still accept it.
+func TestNameBlamesOnlyTheFaultsOfItsExample(t *testing.T) {
+	for _, c := range []struct {
+		released, want string
+		example        harness.Finding
+	}{
+		{"lost-write under pause", "lost-write under kill", exampleUnder("c", "lost-write", "kill", "pause")},
+		{"resurrected under kill", "resurrected under partition", exampleUnder("c", "resurrected", "partition", "kill")},
+		{"stale-read under power", "stale-read under pause", exampleUnder("c", "stale-read", "", "pause")},
+		{"phantom under power", "phantom under kill,pause", exampleUnder("c", "phantom", "pause kill", "power")},
+	} {
+		instances := InstancesInRun(failedRun("kill partition pause power", c.example), nil)
+
+		triage := Triage{New: []string{c.released}}
+		if got := triage.Classify(instances); len(got) != 1 || got[0].Name != c.want {
+			t.Errorf("got %+v, want only %q", got, c.want)
+		}
+
+		triage = Triage{Known: Known{Failures: map[string]string{c.released: "r"}}}
+		if got := triage.Classify(instances); len(got) != 1 || !got[0].Known {
+			t.Errorf("got %+v, want only the known %q", got, c.released)
+		}
+	}
+}
+
+func TestEveryNameOfARunHasItsOwnExample(t *testing.T) {
+	both := exampleUnder("register c", "stale-read", "kill pause", "")
+	other := exampleUnder("unique c", "stale-read", "partition", "")
+	triage := Triage{New: []string{"stale-read under pause", "stale-read under kill"}}
+
+	for _, f := range triage.Classify(InstancesInRun(failedRun("kill pause partition", other, both), nil)) {
+		if kind := Parse(f.Name).Kinds[0]; !slices.Contains(f.Faults, kind) {
+			t.Errorf("the example of %q has the faults %q, want %s among them", f.Name, f.Faults, kind)
+		}
+	}
+}
+
+func TestEarlierKindAcceptsOnlyTheAnomaliesThatHadIt(t *testing.T) {
+	renamed := exampleUnder("register expiry", "lost-write", "kill", "")
+	renamed.Anomalies[0].Aliases = []string{"expired-early"}
+	res := failedRun("kill", renamed, exampleUnder("unique lasting", "lost-write", "kill", ""))
+
+	triage := Triage{Known: Known{Failures: map[string]string{"expired-early under kill": "r"}}}
+	got := triage.Classify(InstancesInRun(res, nil))
+	if len(got) != 2 || !got[0].Known || got[1].Known {
+		t.Errorf("got %+v, want a known failure and a new one", got)
+	}
+}
+
 func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 	counted := func(checker string, n int) harness.Finding {
 		f := findingWithAnomaly(checker, "lost-write", "kill", "")
@@ -313,12 +370,15 @@ func TestLessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
 func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 	restarted := failedRun("kill", lostWriteFinding("k", "kill"))
 	restarted.Faults[0].Fault.Name = harness.OwnCrash
+	recovering := failedRun("kill", lostWriteFinding("k", "kill"))
+	recovering.Findings[0].Anomalies[0].Faults = nil
+
 	for want, res := range map[string]harness.Result{
 		"":                         failedRun("kill", lostWriteFinding("k", "kill")),
 		"points to clock skew":     failedRun("kill", lostWriteBySkew("k", "kill")),
 		"crashed by itself":        restarted,
 		"in an earlier run":        failedRun("", lostWriteFinding("k", "")),
-		"No kill fault was active": failedRun("kill pause", lostWriteFinding("k", "pause")),
+		"No kill fault was active": recovering,
 	} {
 		triage := Triage{New: []string{"lost-write under kill"}}
 		got := triage.Classify(InstancesInRun(res, []string{"kill"}))[0].Caveat()
