@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -106,9 +107,19 @@ func TestCopyAtAnotherAddressStartsOnlyAsANewCluster(t *testing.T) {
 		t.Errorf("got %v, want a refusal that names --new-cluster", err)
 	}
 
-	startDaemon(t, nil, nodeAt(drill, "--restore", backup, "--new-cluster", "--cluster-name", "drill")...)
+	settings := nodeAt(drill)
+	restore := []string{"--restore", backup, "--new-cluster", "--cluster-name", "drill"}
+	stop, _ := startDaemon(t, nil, slices.Concat(settings, restore)...)
 	layout, err := dialAdmin(drill).Ring(t.Context())
 	if err != nil || len(layout.Members) != 1 || layout.Members[0].Address != drill {
 		t.Errorf("got the members %v, %v; want only %s", layout.Members, err, drill)
+	}
+
+	if err := stop(); err != nil {
+		t.Fatal(err)
+	}
+	err = run(t.Context(), settings, environment(nil), &syncBuffer{}, &syncBuffer{})
+	if err == nil || !strings.Contains(err.Error(), `--cluster-name "drill"`) {
+		t.Errorf("restart without the name: got %v, want a refusal that has it", err)
 	}
 }
