@@ -58,6 +58,7 @@ func Assess(
 		}
 		a.explainFindings(a.Findings, h)
 		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)
+		a.Findings = withOtherKeyFirst(a.Findings)
 	}
 
 	if len(w.Checkers) == 0 {

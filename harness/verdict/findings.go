@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/optional"
@@ -178,4 +179,16 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 		}
 		return doubt.IfUnknown(f, doubt.CheckLimit)
 	}
+}
+
+// withOtherKeyFirst moves the first finding that begins with a value of another key to the front,
+// where it gives the headline. Such values explain what the other checkers have found.
+func withOtherKeyFirst(findings []harness.Finding) []harness.Finding {
+	i := slices.IndexFunc(findings, func(f harness.Finding) bool {
+		return f.Verdict == harness.Invalid && len(f.Anomalies) > 0 && f.Anomalies[0].Cause == cause.OtherKey
+	})
+	if i < 0 {
+		return findings
+	}
+	return slices.Concat(findings[i:i+1], findings[:i], findings[i+1:])
 }

@@ -1,12 +1,15 @@
 package verdict
 
 import (
+	"context"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/history/batch"
 )
 
 func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
@@ -79,6 +82,26 @@ func TestAnomaliesNameTheActiveFaults(t *testing.T) {
 	for i, want := range [][]string{{}, {"f1"}, {"f1", "f2"}, nil} {
 		if got := anomalies[i].Faults; !reflect.DeepEqual(got, want) {
 			t.Errorf("operations %v: got %#v, want %#v", anomalies[i].Ops, got, want)
+		}
+	}
+}
+
+func TestValueOfAnotherKeyGivesTheHeadline(t *testing.T) {
+	reports := func(name string, a harness.Anomaly) harness.Checker {
+		return batch.NewChecker(name, func(context.Context, *batch.History) harness.Finding {
+			return harness.Finding{Checker: name, Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
+		})
+	}
+	checkers := []harness.Checker{
+		reports("lasting", harness.Anomaly{Kind: "lost-write", Key: "x"}),
+		reports("sanity", harness.Anomaly{Kind: "phantom", Key: "x", Element: "b", Ops: []int{2, 3}, Story: []string{"s"}}),
+	}
+
+	for key, want := range map[string]string{"y": "sanity", "x": "lasting"} {
+		h := batch.Of(checkertest.History(t, "0 put "+key+" b ok\n1 get x ok sees=b"))
+		res := CheckModel(t.Context(), "register", checkers, true, h, time.Minute)
+		if got := res.Findings[0].Checker; got != want || len(res.Findings) != 2 {
+			t.Errorf("b was written to %s: got %s first of %d findings, want %s of 2", key, got, len(res.Findings), want)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func GroupOf(f failure.Failure, first Example) Group {
 		Problem:           strings.Join(label.ExplanationStart(f.Anomaly), "\n"),
 		Caveat:            f.Caveat(),
 		MayHaveOtherCause: f.Unsure,
-		SameCauseAs:       f.Beside,
+		SameCauseAs:       f.ConsequenceOf,
 		Size:              f.Size,
 		Harm:              truncateUTF8(f.Harm, descriptionBytesMax),
 		Aliases:           f.Aliases,
@@ -30,6 +30,9 @@ func GroupOf(f failure.Failure, first Example) Group {
 		Question: f.Question,
 	}
 
+	if f.ConsequenceOf == "" {
+		g.RunsAlone = 1
+	}
 	for _, in := range f.Instances() {
 		g.Workloads = append(g.Workloads, in.Scope())
 		if in.Question == nil {
@@ -38,6 +41,12 @@ func GroupOf(f failure.Failure, first Example) Group {
 	}
 	g.Workloads = failure.Union(g.Workloads)
 	return g
+}
+
+// IsConsequenceOf reports whether another failure explains the group's failure. One run with both may
+// be chance, so at least half of the group's runs must have had an explanation.
+func (g Group) IsConsequenceOf(other Group) bool {
+	return g.SameCauseAs == other.Name && g.Name != other.Name && 2*g.RunsAlone <= g.Count
 }
 
 // Symptom returns the symptom of the group's first run. For a known failure it may differ from the

@@ -4,7 +4,7 @@ import "testing"
 
 func TestSeenBeforeFindsTheNamesOfEarlierReleases(t *testing.T) {
 	for earlier, g := range map[string]Group{
-		"lost-write under power":   {Kind: Kind{What: "lost-write", Name: "lost-write under kill,power"}},
+		"lost-write under power": {Kind: Kind{What: "lost-write", Name: "lost-write under kill,power"}},
 		"expired-early under kill": {
 			Kind: Kind{What: "lost-write", Name: "lost-write under kill"}, Aliases: []string{"expired-early"},
 		},

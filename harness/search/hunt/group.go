@@ -70,8 +70,10 @@ type Group struct {
 	Workloads []string `json:"workloads,omitempty"`
 	// For a crash, the less exact forms of Site.
 	Aliases []string `json:"aliases,omitempty"`
-	// The name of another failure that probably has the same cause.
+	// The name of a more basic failure that has explained this one in a run, and the number of runs in
+	// which no failure has. See [Group.IsConsequenceOf].
 	SameCauseAs string `json:"beside,omitempty"`
+	RunsAlone   int    `json:"runs_alone,omitempty"`
 	// On real nodes: the most violations that one run has had.
 	Size int `json:"size,omitempty"`
 	// What that run has suffered, see [failure.Instance].
@@ -178,7 +180,9 @@ func (g *Group) merge(more Group) {
 	if more.Count > 0 && more.Question == nil {
 		g.Question = nil
 	}
-	g.Count += more.Count
+	if more.Count > 0 { // or else it only brings the result of shrinking, or an answer
+		g.Count, g.RunsAlone = g.Count+more.Count, g.RunsAlone+more.RunsAlone
+	}
 	if more.Size > g.Size {
 		g.Size, g.Harm = more.Size, more.Harm
 	}

@@ -47,7 +47,7 @@ func runUnder(kind string, anomalies ...string) harness.Result {
 func runsWithOldBugs() []harness.Result {
 	return []harness.Result{
 		runUnder(""),
-		runUnder("kill", "set stale-set a", "register stale-read b", "register lost-write b", "delete lost-write c"),
+		runUnder("kill", "set slow-request a", "register stale-read b", "register lost-write b", "delete lost-write c"),
 		runUnder("partition", "cart duplicate-sibling d", "register lost-write e"),
 	}
 }
@@ -125,9 +125,9 @@ func TestHuntBeginsWithItsAnswerAndLostData(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
 	expectInOrder(t, r, "lost-write under kill and 2 other failures are new",
 		"lost-write under kill", "lost-write under partition", "stale-read under kill",
-		"duplicate-sibling under", "stale-set under", "no faults", "whole cluster")
+		"duplicate-sibling under", "slow-request under", "no faults", "whole cluster")
 	expectInOrder(t, r, "likely cause, since 1 run without faults passed")
-	expectOnPage(t, r, "stale-read under kill", "on the same key")
+	expectOnPage(t, r, "stale-read under kill", "probably a consequence")
 
 	const want = `workload       no faults  kill  partition  power
 cart           ok         ok    NEW        -
@@ -186,7 +186,7 @@ func TestGreenHuntHidesNothing(t *testing.T) {
 	}
 	expectInOrder(t, r, "NO REGRESSION", "4 failures (1 undecided, 3 already in the baseline); 1 was found",
 		"not tried: fault power", "crash in f",
-		"stale-set under kill in set", "found for the first time", "lost-write under kill in register")
+		"slow-request under kill in set", "found for the first time", "lost-write under kill in register")
 	expectOnPage(t, r, "crash in f", "Carried over from an earlier hunt")
 	expectNowhere(t, r, "VALID", "<failure", "<error", "git bisect", "To accept", "out/index.html", ".//")
 }
@@ -195,7 +195,7 @@ func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 	const name, test = "stale-read under kill in register", "out/bisect/stale-read-under-kill-in-register"
 	r := huntOf("abc", runsWithOldBugs()...)
 	r.Verdict, r.Tally.Extra = harness.Invalid, 4
-	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Regression, Evidence: "it recurred"}
+	r.Groups[3].Comparison = hunt.Comparison{Answer: hunt.Regression, Evidence: "it recurred"}
 	expectInOrder(t, r, "REGRESSION", name+" is new or far more frequent since commit abc", "It recurred.",
 		"lost-write under kill in register")
 	expectInOrder(t, r, "regress --anomaly '"+name+"' --save out/runs/1 "+test, "git bisect start HEAD abc",
@@ -204,14 +204,14 @@ func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 	r.Plan.Baseline.Rebuild = "make"
 	expectInOrder(t, r, "git bisect run sh -c 'make || exit 125; cartwheel regress --bisect "+test,
 		"git bisect reset && make")
-	r.Groups = r.Groups[1:2]
+	r.Groups = r.Groups[3:4]
 	r.Groups[0].Checker = ""
 	expectNowhere(t, r, "regress --", "export --")
 }
 
 func TestSuspicionWithReplaysComesBeforeAMoreSevereOneWithout(t *testing.T) {
 	r := huntOf("abc", runsWithOldBugs()...)
-	r.Verdict, r.Groups = harness.Unknown, r.Groups[1:3]
+	r.Verdict, r.Groups = harness.Unknown, []hunt.Group{r.Groups[3], r.Groups[1]}
 	r.Groups[0].Comparison = hunt.Comparison{Answer: hunt.Suspected, Evidence: "it recurred", HasRecurred: true}
 	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Suspected, Evidence: "no replay has checked it yet"}
 
@@ -243,7 +243,7 @@ func TestFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 		{Name: "merging", Unexercised: 2, Why: "only --workload fields writes rows"},
 	}
 	expectNowhere(t, r, "listings")
-	expectInOrder(t, r, "stale-set under kill", "not checked in any run: merging")
+	expectInOrder(t, r, "slow-request under kill", "not checked in any run: merging")
 }
 
 func TestVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
@@ -304,7 +304,7 @@ func TestReportSaysWhichCommitIsLastGood(t *testing.T) {
 	expectInOrder(t, r, "fedcba9 no longer exists", "last-good is now commit 1234567")
 
 	r.Groups[0].Comparison = hunt.Comparison{Answer: hunt.Undecided, KeepsLastGood: true}
-	expectInOrder(t, r, "last-good stays at commit abc, because stale-set under kill in set is undecided")
+	expectInOrder(t, r, "last-good stays at commit abc, because slow-request under kill in set is undecided")
 }
 
 func TestRunWithoutFaultsDoesNotNameCause(t *testing.T) {

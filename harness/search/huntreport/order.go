@@ -9,40 +9,51 @@ import (
 )
 
 // Failures returns the failures of a hunt on real nodes, the most urgent first. Names that probably
-// belong to one bug form one failure, under the most severe of those names.
+// belong to one bug form one failure, under the most severe name that is no consequence of another.
 func (p huntPage) Failures() (all []namedFailure) {
-	var rest []namedFailure
+	var names []namedFailure
 	for _, g := range p.Groups {
 		if g.Name != "" {
-			rest = append(rest, p.newNamedFailure(g))
+			names = append(names, p.newNamedFailure(g))
 		}
 	}
 
-	slices.SortStableFunc(rest, func(a, b namedFailure) int {
-		return cmp.Or(
-			compareUrgency(a, b),
-			anomalykind.CompareSeverity(a.anomalyKind(), b.anomalyKind()),
-			cmp.Compare(b.group.Size, a.group.Size),
-		)
+	slices.SortStableFunc(names, func(a, b namedFailure) int {
+		return cmp.Or(compareHarm(a, b), cmp.Compare(b.group.Size, a.group.Size))
 	})
-	for len(rest) > 0 {
-		f := rest[0]
-		f.Number, rest = len(all)+1, rest[1:]
-		for {
-			i := slices.IndexFunc(rest, func(other namedFailure) bool { return f.describeRelation(other) != "" })
-			if i < 0 {
-				break
+	isConsequence := func(f namedFailure) bool { return slices.ContainsFunc(names, f.isConsequenceOf) }
+	for rest := slices.Clone(names); len(rest) > 0; {
+		lead := max(0, slices.IndexFunc(rest, func(f namedFailure) bool { return !isConsequence(f) }))
+		f := rest[lead]
+		rest = slices.Delete(rest, lead, lead+1)
+		for i := 0; i < len(rest); i++ {
+			if rest[i].Relation = f.describeRelation(rest[i], isConsequence(rest[i])); rest[i].Relation != "" {
+				f.Related = append(f.Related, rest[i])
+				rest, i = slices.Delete(rest, i, i+1), -1 // it may explain a name that was passed over
 			}
-			rest[i].Relation = f.describeRelation(rest[i])
-			f.Related = append(f.Related, rest[i])
-			rest = slices.Delete(rest, i, i+1)
 		}
 		if f.Status == statusRegression {
 			f.Accept = p.knownFailureEntries(f)
 		}
 		all = append(all, f)
 	}
+
+	slices.SortStableFunc(all, func(a, b namedFailure) int {
+		return cmp.Or(compareHarm(a.worstName(), b.worstName()), cmp.Compare(len(b.Related), len(a.Related)))
+	})
+	for i := range all {
+		all[i].Number = i + 1
+	}
 	return all
+}
+
+// worstName returns the most harmful of a failure's names.
+func (f namedFailure) worstName() namedFailure {
+	return slices.MinFunc(append([]namedFailure{f}, f.Related...), compareHarm)
+}
+
+func compareHarm(a, b namedFailure) int {
+	return cmp.Or(compareUrgency(a, b), anomalykind.CompareSeverity(a.anomalyKind(), b.anomalyKind()))
 }
 
 // UrgentFailures returns the failures that keep the hunt from passing.
@@ -55,30 +66,31 @@ func (p huntPage) OtherFailures() []namedFailure {
 	return slices.DeleteFunc(p.Failures(), namedFailure.needsAction)
 }
 
+// isConsequenceOf is false for known failures, which stay as the user's list has grouped them. It is
+// also false for a cause with another status, so that a new failure never hides below an old one.
+func (f namedFailure) isConsequenceOf(cause namedFailure) bool {
+	return f.group.IsConsequenceOf(cause.group) && compareUrgency(f, cause) == 0 && f.Status != statusKnown
+}
+
 // describeRelation says why another name is shown as a part of this failure, or returns "". A name
-// never hides below one with another status, except below the regression that explains it. Known
-// failures stay as the user's list has grouped them.
-func (f namedFailure) describeRelation(other namedFailure) string {
-	tied := func(member namedFailure) bool {
-		return member.group.SameCauseAs == other.Name || other.group.SameCauseAs == member.Name
-	}
+// never hides below one with another status, except below the regression that explains it. If the
+// name is the consequence of any failure, it goes only with that one.
+func (f namedFailure) describeRelation(other namedFailure, isConsequence bool) string {
+	members := append([]namedFailure{f}, f.Related...)
 	isSameBug := func(member namedFailure) bool {
 		return member.Name == other.group.Comparison.SameAs || member.group.Comparison.SameAs == other.Name
 	}
 
 	switch {
-	case isSameBug(f) || slices.ContainsFunc(f.Related, isSameBug):
+	case slices.ContainsFunc(members, isSameBug):
 		return "probably the same bug"
-	case compareUrgency(f, other) != 0, f.Status == statusKnown:
+	case slices.ContainsFunc(members, other.isConsequenceOf):
+		return "probably a consequence"
+	case isConsequence, compareUrgency(f, other) != 0, f.Status == statusKnown:
 	case haveSameSymptom(f.Name, other.Name):
 		return "the same anomaly"
 	case f.needsAction() && failure.IsDegradation(other.Name) && f.hasSameConditions(other):
 		return "probably the same bug"
-	case !tied(f) && !slices.ContainsFunc(f.Related, tied):
-	case other.anomalyKind() == "unrecovered":
-		return "after that exit"
-	default:
-		return "on the same key"
 	}
 	return ""
 }

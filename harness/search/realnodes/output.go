@@ -70,7 +70,7 @@ func (h *Hunt) printFailures(e logEntry, earlier map[string]hunt.Group) {
 		case seenBefore && e.Round.Purpose == forComparison: // the line of the replay has its verdict
 		case seenBefore:
 			again = append(again, g.Name)
-		case h.baseline != nil:
+		case h.baseline != nil, g.SameCauseAs != "":
 			first = append(first, g.Name)
 		default:
 			h.Progressf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,

@@ -17,8 +17,9 @@ type Failure struct {
 	Known bool
 	// Unsure is set if a kind of fault that the name does not mention may be the cause.
 	Unsure bool
-	// Beside is the name of another failure of the run that probably has the same cause.
-	Beside string
+	// ConsequenceOf is the name of a more basic failure of the run that probably explains this one.
+	// It only groups failures for the reader: a consequence of a known failure can still be new.
+	ConsequenceOf string
 
 	others []Instance
 }
@@ -98,28 +99,8 @@ func (f Failure) exampleScore() int {
 		return 0
 	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspectedFaultKinds()) > 0:
 		return 1
+	case f.Anomaly.Cause == cause.OtherKey: // it also says where the value came from
+		return 3
 	}
 	return 2
-}
-
-// sharesCauseWith reports whether f probably has the same cause as other. That is so if both
-// failures are about the same key, or if other is the exit of a node and f says that a node stayed
-// down. Having the same kind of fault is not enough.
-func (f Failure) sharesCauseWith(other Failure) bool {
-	for _, in := range f.Instances() {
-		if slices.ContainsFunc(other.Instances(), in.sharesKey) {
-			return true
-		}
-	}
-	return f.Kind == unrecovered && !f.AllRunning && other.Checker == "crashes"
-}
-
-// sharesKey is false for a value of another key, which says nothing about the key that showed it.
-func (in Instance) sharesKey(other Instance) bool {
-	if in.Anomaly.Cause == cause.OtherKey || other.Anomaly.Cause == cause.OtherKey {
-		return false
-	}
-
-	aboutData := !IsClusterChecker(in.Checker) || in.Checker == earlierKeysChecker
-	return aboutData && in.Key != "" && in.Key == other.Key && in.Workload == other.Workload
 }

@@ -22,9 +22,9 @@ type Triage struct {
 	AlwaysNameWorkload bool
 }
 
-// Classify returns the failures of a run, in the order of its report.
+// Classify returns the failures of a run, in the order of its report, but consequences last.
 func (t *Triage) Classify(instances []Instance) (failures []Failure) {
-	instances = withoutConsequences(instances)
+	instances = withoutDuplicates(instances)
 	known := t.Known.Names()
 	unlisted := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
 		return in.Among(known) != ""
@@ -46,13 +46,7 @@ func (t *Triage) Classify(instances []Instance) (failures []Failure) {
 			failures = append(failures, f)
 		}
 	}
-
-	for i, f := range failures {
-		if j := slices.IndexFunc(failures[:i], f.sharesCauseWith); j >= 0 {
-			failures[i].Beside = failures[j].Name
-		}
-	}
-	return failures
+	return linkConsequences(failures)
 }
 
 // chooseNames returns a list of names such that every instance matches one of them. It reuses names

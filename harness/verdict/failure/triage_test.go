@@ -157,38 +157,6 @@ func TestEntryHasSeveralNames(t *testing.T) {
 	}
 }
 
-func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
-	about := func(kind, key string) harness.Finding {
-		f := findingWithAnomaly("c", kind, "kill", "")
-		f.Anomalies[0].Key, f.Anomalies[0].Element = key, kind
-		return f
-	}
-
-	res := failedRun("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
-		findingWithAnomaly("crashes", "oom-kill", "", ""), findingWithAnomaly("liveness", "unrecovered", "", ""))
-	var beside []string
-	for _, f := range new(Triage).Classify(InstancesInRun(res, nil)) {
-		beside = append(beside, f.Beside)
-	}
-	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "oom-kill under kill"]` {
-		t.Errorf("got %s, want only the second and the fifth failure tied to another", got)
-	}
-}
-
-func TestValueOfAnotherKeyIsAFailureOfItsOwn(t *testing.T) {
-	phantom := findingWithAnomaly("sanity", "phantom", "kill", "")
-	lost := findingWithAnomaly("lasting", "lost-write", "kill", "")
-	phantom.Anomalies[0].Key, lost.Anomalies[0].Key = "k", "k"
-
-	for why, isTied := range map[string]bool{"": true, cause.OtherKey: false} {
-		phantom.Anomalies[0].Cause = why
-		got := new(Triage).Classify(InstancesInRun(failedRun("kill", lost, phantom), nil))
-		if len(got) != 2 || (got[1].Beside != "") != isTied {
-			t.Errorf("cause %q: got %+v, want two failures; tied together: %t", why, got, isTied)
-		}
-	}
-}
-
 // lostWriteFinding returns a finding with a lost write, whose explanation names the given faults.
 func lostWriteFinding(key, faults string) harness.Finding {
 	f := findingWithAnomaly("unique lasting", "lost-write", faults, "")
