@@ -2,7 +2,6 @@ package launch_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -182,16 +181,6 @@ func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 			t.Errorf("got %v, want ErrNotShown after 30 runs", err)
 		}
 		wantRuns(t, filepath.Dir(dir), dir)
-
-		stored, readErr := runner.Stored(dir)
-		stored.Plan.Schedule = nil
-		data, err := json.Marshal(stored)
-		if err := errors.Join(readErr, err, os.WriteFile(filepath.Join(dir, "verdict.json"), data, 0o644)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := replay.Shrink(t.Context(), s); !isUsageError(err, "nothing to remove") {
-			t.Errorf("without faults: %v", err)
-		}
 	})
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
@@ -36,10 +35,6 @@ func (s ShrinkOptions) shrinkOnRealNodes(
 	}
 
 	out.From = c.ToShrinkCase(p).Size()
-	if s.Budget > 0 && c.IsIrreducible() {
-		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
-	}
-
 	s.notef("the run shows %s: %s; it cannot be simulated, so each try uses real nodes", out.Kind, out.From)
 	runs := 0
 	m := repro.Minimizer{Budget: s.Budget, NeedsFault: s.NeedsFault, Note: s.notef, Progress: s.OnTry}

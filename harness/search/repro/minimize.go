@@ -22,6 +22,8 @@ const (
 	// gapUsual is the minimum length of a fault, or of a pause between faults, because real nodes
 	// take time to react. gapRapid replaces it for a run that had shorter faults.
 	gapUsual, gapRapid = time.Second, 50 * time.Millisecond
+	// faultFreeLoadMin is the shortest load of a run without faults.
+	faultFreeLoadMin = 250 * time.Millisecond
 )
 
 // A Minimizer looks for a small case that shows a failure.
@@ -162,13 +164,10 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 
 // shrinkFaultsAndLoad removes single faults and their nodes, and shortens the load.
 func (s *minimization) shrinkFaultsAndLoad(ctx context.Context, p harness.Plan) error {
-	if len(s.best.Case.Faults) == 0 { // a still shorter load would only make the failure rarer
-		s.best.Minimal = true
-		return nil
-	}
-
 	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress}
-	if t := s.best.Case.Test.FaultTime; t > 0 && t < gapUsual {
+	if t := s.best.Case.Test.FaultTime; len(s.best.Case.Faults) == 0 {
+		o.GapMin = faultFreeLoadMin
+	} else if t > 0 && t < gapUsual {
 		o.GapMin = gapRapid
 	}
 

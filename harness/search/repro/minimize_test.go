@@ -59,6 +59,20 @@ func TestMinimizingTriesTheFailingWorkloadWithoutFaultsFirst(t *testing.T) {
 	}
 }
 
+func TestLoadWithoutFaultsIsShortened(t *testing.T) {
+	c := caseUnder()
+	c.Test.Workload, c.Test.Time = "register", 30*time.Second
+	m := Minimizer{Budget: time.Hour, Note: t.Logf}
+	m.Run = fakeRunner(func(c Case, _ int) string { return lostIf(c.Test.Time >= time.Second) })
+
+	origin := resultWithAnomaly(c.Run, "lost")
+	origin.Plan.Nodes = []harness.NodeID{"n1"}
+	best, err := m.Minimize(t.Context(), c, origin)
+	if got := best.Case.Test.Time; err != nil || got < time.Second || got > 3*time.Second || !best.Minimal {
+		t.Errorf("got a load of %v, %v; want a finished search with 1 to 3 s", got, err)
+	}
+}
+
 func TestRareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 	for every, want := range map[int]int{1: 2, 5: 4} { // runs without faults
 		best, tried := minimizeSample(t, Minimizer{}, func(kinds []string, n int) bool {
