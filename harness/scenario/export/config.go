@@ -2,6 +2,7 @@ package export
 
 import (
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
@@ -28,5 +29,9 @@ func (d draft) config(t engine.Test, symptom string) suite.Config {
 
 	t.Name = failure.FileName(failure.Name(symptom, failure.FaultKinds(faults)))
 	ofThatRun := []string{"nemesis", "time", "seed", "cluster", "capture"}
-	return suite.ConfigOf(t, append(ofThatRun, scenario.RandomLoadFlags...)...)
+	k := suite.ConfigOf(t, append(ofThatRun, scenario.RandomLoadFlags...)...)
+	if length := d.roundLength(); length > longRoundsTime { // the default limit may be too short
+		k.Time = (2 * length).Round(time.Minute)
+	}
+	return k
 }

@@ -15,13 +15,19 @@ func destroysDisk(f *harness.Fault) bool {
 // evidence.
 const earlierWaitMax = 3 * recoveryTime
 
-// shortenEarlierWaits limits the waits before the first request, and reports whether one was
-// longer.
+// shortenEarlierWaits limits the waits between faults before the first request, and reports whether
+// one was longer. It does not shorten a fault.
 func shortenEarlierWaits(steps []step) (hasShortened bool) {
+	active := 0
 	for i, s := range steps {
-		steps[i].wait, hasShortened = min(s.wait, earlierWaitMax), hasShortened || s.wait > earlierWaitMax
+		if active == 0 && s.wait > earlierWaitMax {
+			steps[i].wait, hasShortened = earlierWaitMax, true
+		}
 		if s.hasRequests() {
 			break
+		}
+		if active++; s.heals {
+			active -= 2
 		}
 	}
 	return hasShortened

@@ -10,9 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/script"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
@@ -43,6 +45,13 @@ type candidate struct {
 	draft
 	config       suite.Config
 	failed, runs int
+	failedStep   string // of the last trial that had one and no violation, see [trial]
+}
+
+// A trial is one run of a candidate.
+type trial struct {
+	harness.Result
+	failedStep string // names the step that the store has not carried out, and says why; optional
 }
 
 // Write writes the test for a failure, after trying it on the store in the working directory. The
@@ -57,15 +66,22 @@ func Write(ctx context.Context, w io.Writer, o Options) (harness.Verdict, error)
 		return "", engine.Invalidf("%w", err)
 	}
 
-	best, err := o.chooseByTrials(all, func(c candidate) (harness.Result, error) { return c.run(ctx) })
+	// The shell may have created the file in the store's package, which does not build while the file
+	// is empty. ImportDir has the name of the package despite that error.
+	here, _ := build.ImportDir(".", 0)
+	clause := "package " + cmp.Or(here.Name, "scenarios") + "_test\n"
+	if _, err := io.WriteString(w, clause); err != nil {
+		return "", fmt.Errorf("write the scenario: %w", err)
+	}
+
+	best, err := o.chooseByTrials(all, func(c candidate) (trial, error) { return c.run(ctx) })
 	if err != nil {
 		return "", err
 	}
 
-	here, _ := build.ImportDir(".", 0) // it has the name even if the new file is there, and still empty
-	source, err := best.source(cmp.Or(here.Name, "scenarios")+"_test", best.config, res.Plan.Nodes)
+	source, err := best.source(clause, best.config, res.Plan.Nodes)
 	if err == nil {
-		_, err = w.Write(source)
+		_, err = w.Write(source[len(clause):])
 	}
 	if err != nil {
 		return "", fmt.Errorf("write the scenario: %w", err)
@@ -132,25 +148,34 @@ func examplesOf(symptom failure.Symptom, findings []harness.Finding) []harness.A
 	return examples
 }
 
-func (c candidate) run(ctx context.Context) (harness.Result, error) {
+func (c candidate) run(ctx context.Context) (t trial, err error) {
 	j, err := scenario.NewJob(c.config)
 	if err != nil {
-		return harness.Result{}, err
+		return t, err
 	}
 
 	j.Script = func(d *runner.Driver) ([]string, error) {
-		return nil, scenario.NewSession(ctx, 0, scenario.Framework{}).Run(d, c.play)
+		var current atomic.Int64 // the session may leave a blocked script behind
+		err := scenario.NewSession(ctx, c.config.Time, scenario.Framework{}).Run(d, func(cluster *scenario.Cluster) {
+			c.play(cluster, func(i int) { current.Store(int64(i)) })
+		})
+		if failed, ok := errors.AsType[*script.Failure](err); ok {
+			i := current.Load()
+			t.failedStep = fmt.Sprintf("step %d (%s) failed: %s", i+1, c.steps[i], failed.Text)
+		}
+		return nil, err
 	}
-	res, err := launch.Run(ctx, j)
-	if ctx.Err() == nil && res.Stats != (harness.Stats{}) && !errors.Is(err, runner.ErrNotCleanedUp) {
-		return res, nil // the verdict has the error, and another scenario may work
+
+	t.Result, err = launch.Run(ctx, j)
+	if ctx.Err() == nil && t.Stats != (harness.Stats{}) && !errors.Is(err, runner.ErrNotCleanedUp) {
+		return t, nil // the verdict has the error, and another scenario may work
 	}
-	return res, err
+	return t, err
 }
 
 // chooseByTrials returns the first reliable candidate, or else the one that has failed most often.
 // After a run that does not fail, it goes on with the next candidate, if there is one.
-func (o Options) chooseByTrials(all []candidate, run func(candidate) (harness.Result, error)) (candidate, error) {
+func (o Options) chooseByTrials(all []candidate, run func(candidate) (trial, error)) (candidate, error) {
 	deadline := time.Now().Add(o.Budget)
 	for i := 0; all[i].runs < trialsWanted && time.Now().Before(deadline); {
 		c := &all[i]
@@ -163,10 +188,17 @@ func (o Options) chooseByTrials(all []candidate, run func(candidate) (harness.Re
 		if err != nil {
 			return *c, err
 		}
-		o.Progressf("  %s: %s", res.Verdict, strings.Join(res.Reasons[:min(1, len(res.Reasons))], ""))
 
 		// Any violation counts, because a bug often shows differently without the rest of the load.
-		if c.runs++; slices.ContainsFunc(res.Findings, scenario.IsViolation) {
+		hasViolation := slices.ContainsFunc(res.Findings, scenario.IsViolation)
+		if !hasViolation && res.failedStep != "" {
+			c.failedStep = res.failedStep
+			o.Progressf("  no violation, but %s", res.failedStep)
+		} else {
+			o.Progressf("  %s: %s", res.Verdict, strings.Join(res.Reasons[:min(1, len(res.Reasons))], ""))
+		}
+
+		if c.runs++; hasViolation {
 			c.failed++
 		} else {
 			i = min(i+1, len(all)-1)
@@ -194,6 +226,9 @@ func (o Options) conclude(c candidate, all []candidate) harness.Verdict {
 		return harness.Valid
 	case c.runs == 0:
 		o.Progressf("UNKNOWN: the scenario was not tried, so it may never fail")
+	case c.failed == 0 && c.failedStep != "":
+		o.Progressf("UNKNOWN: the scenario has shown no violation, because %s\nCorrect that step, or %s",
+			c.failedStep, o.regressAdvice())
 	case c.failed == c.runs:
 		o.Progressf("UNKNOWN: %s. That is too few to rely on: raise --budget, or %s", measured, o.regressAdvice())
 	default:

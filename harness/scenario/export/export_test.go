@@ -84,7 +84,8 @@ func exampleDraft(t *testing.T) draft {
 
 // The tests of the public package scenario compile and run the expected file.
 func TestSourceHasTheEvidenceAndItsFaults(t *testing.T) {
-	got, err := exampleDraft(t).source("scenarios_test", suite.Config{Suite: "exported", Nodes: 4}, engine.NodeNames(4))
+	k := suite.Config{Suite: "exported", Nodes: 4}
+	got, err := exampleDraft(t).source("package scenarios_test\n", k, engine.NodeNames(4))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,6 +151,20 @@ func TestTrialRunIsValidOnACorrectStore(t *testing.T) {
 	}
 }
 
+func TestTrialNamesTheStepThatFailed(t *testing.T) {
+	kill := &harness.Fault{ID: "f1", Kind: "kill", Nodes: []harness.NodeID{"n2", "n3"}}
+	write := step{requests: []request{{f: harness.Put, node: "n1", key: "k", value: "v1", insists: true}}}
+	c := candidate{
+		draft:  draft{rounds: 1, steps: []step{write, {fault: kill}, write}},
+		config: suite.Config{Cluster: "sim", Nodes: 4, W: 3},
+	}
+
+	const want = "step 3 (put through n1) failed: waited"
+	if got, err := c.run(t.Context()); err != nil || !strings.HasPrefix(got.failedStep, want) {
+		t.Errorf("got %q and %q, %v; want %q", got.failedStep, got.Reasons, err, want)
+	}
+}
+
 func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 	for _, c := range []struct {
 		runs, key string // x: a violation; s: a failed step; -: valid
@@ -159,19 +174,21 @@ func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 		{"xxx", "first", harness.Valid, "in 3 of 3 runs\n"},
 		{"x-xxx", "second", harness.Valid, "in 3 of 3 runs\n"},
 		{"xx--x-", "first", harness.Unknown, "in 2 of 3 runs, and others did no better in 3 runs"},
-		{"ssss", "first", harness.Unknown, "in 0 of 1 runs, and others did no better in 3 runs"},
+		{"----", "first", harness.Unknown, "in 0 of 1 runs, and others did no better in 3 runs"},
+		{"ssss", "first", harness.Unknown, "UNKNOWN: the scenario has shown no violation, because step 2 failed"},
 	} {
 		var printed strings.Builder
 		o := Options{Budget: time.Hour, Progressf: func(f string, args ...any) { fmt.Fprintf(&printed, f, args...) }}
 		left := c.runs
 		all := []candidate{{draft: draft{key: "first"}}, {draft: draft{key: "second"}}}
 
-		best, err := o.chooseByTrials(all, func(candidate) (harness.Result, error) {
+		best, err := o.chooseByTrials(all, func(candidate) (trial, error) {
 			f := map[byte]harness.Finding{
 				'x': {Verdict: harness.Invalid}, 's': {Verdict: harness.Invalid, Checker: "scenario"},
 			}[left[0]]
+			failedStep := map[byte]string{'s': "step 2 failed"}[left[0]]
 			left = left[1:]
-			return harness.Result{Findings: []harness.Finding{f}}, nil
+			return trial{harness.Result{Findings: []harness.Finding{f}}, failedStep}, nil
 		})
 		if got := o.conclude(best, all); err != nil || best.key != c.key || got != c.verdict || left != "" {
 			t.Errorf("%s: got %s, %s, runs left %q, %v; want %s, %s",

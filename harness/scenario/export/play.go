@@ -18,7 +18,8 @@ type player struct {
 	clients map[int]*scenario.Client
 }
 
-func (d draft) play(c *scenario.Cluster) {
+// play runs all rounds, and calls onStep with the index of each step before it begins.
+func (d draft) play(c *scenario.Cluster, onStep func(int)) {
 	for round := range d.rounds {
 		p := player{
 			cluster: c, prefix: d.keyPrefix(round), nodes: make(map[harness.NodeID]harness.NodeID),
@@ -32,8 +33,9 @@ func (d draft) play(c *scenario.Cluster) {
 			}
 		}
 
-		for _, s := range d.steps {
+		for i, s := range d.steps {
 			time.Sleep(s.wait + time.Duration(round)*s.waitGrowth)
+			onStep(i)
 			p.playStep(s)
 		}
 		time.Sleep(d.rest)

@@ -17,8 +17,7 @@ import (
 	"cartwheel/nemesis/grudge"
 )
 
-const fileTemplate = `package %s
-
+const fileTemplate = `%s
 import (
 	%s"testing"
 	%s
@@ -46,8 +45,9 @@ type printer struct {
 	fmtImport, timeImport, harnessImport                     string
 }
 
-// source returns the test file of a draft. nodes are those of the cluster.
-func (d draft) source(packageName string, k suite.Config, nodes []harness.NodeID) ([]byte, error) {
+// source returns the test file of a draft, which begins with packageClause. nodes are those of the
+// cluster.
+func (d draft) source(packageClause string, k suite.Config, nodes []harness.NodeID) ([]byte, error) {
 	p := &printer{draft: d, nodes: nodes}
 	for _, s := range d.steps {
 		p.printSleep(s.wait, s.waitGrowth)
@@ -56,7 +56,7 @@ func (d draft) source(packageName string, k suite.Config, nodes []harness.NodeID
 	p.printSleep(d.rest, 0)
 
 	config, script := p.literal(reflect.ValueOf(k)), p.script()
-	return format.Source(fmt.Appendf(nil, fileTemplate, packageName, p.fmtImport, p.timeImport, p.harnessImport,
+	return format.Source(fmt.Appendf(nil, fileTemplate, packageClause, p.fmtImport, p.timeImport, p.harnessImport,
 		p.omissionsComment(), testName(k.Suite), config, script))
 }
 

@@ -50,6 +50,21 @@ type step struct {
 
 func (s step) hasRequests() bool { return len(s.requests) > 0 }
 
+// String names the step for a message: "delete through n2".
+func (s step) String() string {
+	var parts []string
+	if s.heals {
+		parts = []string{"heal of the " + s.fault.Kind + " fault"}
+	} else if s.fault != nil {
+		parts = []string{s.fault.Kind + " fault"}
+	}
+
+	for _, r := range s.requests {
+		parts = append(parts, fmt.Sprint(r.f, " through ", r.node))
+	}
+	return strings.Join(parts, ", ")
+}
+
 type request struct {
 	f     string
 	node  harness.NodeID
@@ -89,6 +104,8 @@ const (
 	roundsMin, roundsMax = 3, 6
 	// If an outage grows with each round, the first rounds may be too short to show the bug.
 	growingRoundsMin = 5
+	// Long faults get fewer rounds, to stay within this time.
+	longRoundsTime = 2 * time.Minute
 	// Chance decides a race between writes, and each round has only one such race.
 	racingRoundsMax = 100
 )
@@ -145,6 +162,11 @@ func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (dr
 		d.omissions = append(d.omissions, "long waits before the first request")
 	}
 	d.steps = withFillerWrites(p, d.steps)
+	if node, ok := creatingNode(a.Key, evidence, all); ok {
+		put := request{f: harness.Put, node: node, key: d.key, value: "v0", insists: true}
+		d.steps[0].wait = recoveryTime // for the value to reach all replicas
+		d.steps = slices.Insert(d.steps, 0, step{requests: []request{put}})
+	}
 
 	if len(faults) > 0 {
 		d.rest = max(p.Terms.TimeLimits.Notice, recoveryTime)
@@ -207,11 +229,33 @@ func requestSteps(key string, evidence, all []calls.Call, storedKey func(string)
 	}
 
 	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.began, b.began) })
-	if puts == 0 && len(steps) > 0 { // a wrong read or a lost delete needs a value
-		put := request{f: harness.Put, node: steps[0].requests[0].node, key: storedKey(key), value: "v1", insists: true}
-		steps = slices.Insert(steps, 0, step{began: steps[0].began, ended: steps[0].began, requests: []request{put}})
-	}
 	return steps, nil
+}
+
+// creatingNode reports whether the evidence needs a value that it does not write: it has no put, or
+// it deletes the key before a put has been acknowledged. The node is that of the last put before
+// that delete, if there was one, and otherwise that of the request that needs the value.
+func creatingNode(key string, evidence, all []calls.Call) (node harness.NodeID, isNeeded bool) {
+	requests := slices.DeleteFunc(slices.Clone(evidence), func(c calls.Call) bool { return c.Inv.Process < 0 })
+	if key == "" || len(requests) == 0 {
+		return "", false
+	}
+
+	isPut := func(c calls.Call) bool { return c.Inv.F == harness.Put }
+	isDelete := func(c calls.Call) bool { return c.Inv.F == harness.Delete && c.Inv.Key == key }
+	first := requests[max(0, slices.IndexFunc(requests, isDelete))]
+	creates := func(c calls.Call) bool {
+		return isPut(c) && c.Inv.Key == key && c.Done.Kind == harness.OK && c.Done.Time <= first.Inv.Time
+	}
+
+	if isDelete(first) && !slices.ContainsFunc(requests, creates) {
+		for _, c := range slices.Backward(all) {
+			if creates(c) {
+				return c.Inv.Node, true
+			}
+		}
+	}
+	return first.Inv.Node, !slices.ContainsFunc(requests, isPut)
 }
 
 // contextSource returns the first answer with the context that a write has sent, or nil. A later
@@ -231,6 +275,7 @@ func contextSource(write *harness.Op, all []calls.Call) *harness.Op {
 // faultSteps returns the injections and heals of the faults that were active during the requests.
 // If only the final reads show the anomaly, the next fault that is a likely cause counts too. So
 // does each fault that has destroyed data before the anomaly was proved, because its effect lasts.
+// Each fault keeps its length, because the bug may depend on a timer of the store.
 func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence []calls.Call) ([]step, error) {
 	from, until := time.Duration(math.MaxInt64), time.Duration(0)
 	if len(requests) > 0 {
@@ -258,10 +303,8 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 			continue
 		case f.Upgrade || f.Does(harness.RunsUserCode):
 			return nil, errors.New("it needs an upgrade or a fault of your own")
-		default: // the fault need not outlast the evidence for long
+		default:
 			needsLaterFault = needsLaterFault && !isLater
-			healed.began = min(healed.began, max(until, inject.Done.Time)+recoveryTime)
-			healed.ended -= heal.Inv.Time - healed.began
 		}
 		steps = append(steps, step{began: inject.Inv.Time, ended: inject.Done.Time, fault: f}, healed)
 	}
@@ -383,7 +426,7 @@ func prolongOutage(steps []step) {
 }
 
 func roundsFor(d draft) int {
-	length, least, most := max(d.rest, time.Millisecond), roundsMin, roundsMax
+	least, most := roundsMin, roundsMax
 	for _, s := range d.steps {
 		if s.fault != nil && (s.fault.Does(harness.ChangesMembers) || s.fault.LeavesDamage()) {
 			return 1
@@ -394,13 +437,22 @@ func roundsFor(d draft) int {
 		if s.hasRacingWrites() {
 			most = racingRoundsMax
 		}
+	}
 
+	length := d.roundLength()
+	return min(max(int(roundsTime/length), least), most, max(1, int(longRoundsTime/length)))
+}
+
+// roundLength estimates how long the first round takes.
+func (d draft) roundLength() time.Duration {
+	length := max(d.rest, time.Millisecond)
+	for _, s := range d.steps {
 		length += s.wait + s.ended - s.began
 		if s.isBurst {
 			length += burstTime
 		}
 	}
-	return min(max(int(roundsTime/length), least), most)
+	return length
 }
 
 // ownersOf returns what Cluster.Owners would have returned for a key at the end of the stored run.

@@ -3,6 +3,7 @@ package export
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -26,7 +27,7 @@ func (h *testHistory) citeFinalRead() {
 // expectSource compares the script and the omissions with want, but for white space.
 func expectSource(t *testing.T, d draft, want string) {
 	t.Helper()
-	source, err := d.source("p", suite.Config{}, engine.NodeNames(3))
+	source, err := d.source("package p\n", suite.Config{}, engine.NodeNames(3))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,6 +198,53 @@ func TestDeleteThatMeetsTheCopyOfADiskFollowsIt(t *testing.T) {
 		heal()
 		time.Sleep(1 * time.Second)
 		without the load on other keys`)
+}
+
+func TestDeleteKeepsThePutThatCreatedItsKey(t *testing.T) {
+	h := testHistory{anomaly: harness.Anomaly{Key: "k"}}
+	h.add(1000, 1010, put("n3"))
+	h.fault(50000, 52000, harness.Fault{Kind: "pause", Nodes: []harness.NodeID{"n3"}})
+	h.cite(50500, 50510, harness.Op{F: harness.Delete, Node: "n1", Key: "k"})
+	h.cite(53000, 53010, put("n2"))
+	h.citeFinalRead()
+
+	expectSource(t, h.drafts(t, thirdPartyPlan())[0], `
+		for round := range 5 {
+			prefix := fmt.Sprint("r", round, "-")
+			key := prefix + "k"
+			c.Client("n3", key).Put("v0")
+			time.Sleep(1 * time.Second)
+			heal := c.Pause("n3")
+			time.Sleep(300 * time.Millisecond)
+			c.Client("n1", key).TryDelete()
+			time.Sleep(1500*time.Millisecond + time.Duration(round)*2*time.Second)
+			heal()
+			time.Sleep(500 * time.Millisecond)
+			c.Client("n2", key).Put("v1")
+			time.Sleep(1 * time.Second)
+		}
+		without the load on other keys; 1 further request to this key`)
+}
+
+func TestFaultKeepsItsLength(t *testing.T) {
+	h := testHistory{anomaly: harness.Anomaly{Key: "k"}}
+	h.fault(1000, 201_200, harness.Fault{Kind: "partition", Nodes: []harness.NodeID{"n3"}})
+	h.cite(21200, 21200, put("n1"))
+	h.citeFinalRead()
+
+	d := h.drafts(t, thirdPartyPlan())[0]
+	expectSource(t, d, `
+		key := "k"
+		heal := c.Partition("n3")
+		time.Sleep(20 * time.Second)
+		c.Repeat(3*time.Second, func() { c.Client("n1", key).TryPut("v1") })
+		time.Sleep(180 * time.Second)
+		heal()
+		time.Sleep(1 * time.Second)
+		without the load on other keys`)
+	if got := d.config(engine.Test{}, "divergent").Time; got < 2*200*time.Second {
+		t.Errorf("got a time limit of %v, want twice the length of the fault", got)
+	}
 }
 
 func TestOriginalKeyIsTriedIfAFreshOneMayHaveOtherOwners(t *testing.T) {

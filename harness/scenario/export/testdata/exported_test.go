@@ -40,7 +40,7 @@ func TestExported(t *testing.T) {
 			c.During(restart, func() { c.Client(owners[0], key).Get() })
 			time.Sleep(300 * time.Millisecond)
 			c.Repeat(3*time.Second, func() { c.Client(owners[1], key).Get() })
-			time.Sleep(1 * time.Second)
+			time.Sleep(10200 * time.Millisecond)
 			heal()
 			time.Sleep(1 * time.Second)
 		}
