@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/trace"
@@ -41,6 +42,9 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 		c.removeMachine(n)
 		return fmt.Errorf("add %s: %w", n, err)
 	}
+
+	// The node calls its seeds at this instant, so a kill must come at a later one.
+	time.Sleep(time.Nanosecond)
 	return nil
 }
 
