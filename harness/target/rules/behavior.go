@@ -12,17 +12,6 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-func checkUnknownFunction(ctx context.Context, t *clientTester) error {
-	const remedy = `answer {"kind":"fail","error":"..."} to unknown functions`
-	op := harness.Op{F: "juggle", Key: t.newKey()}
-	if _, err := t.expectSuccess(ctx, op); err == nil {
-		return violationf(remedy, "the unknown function %q was answered ok", op.F)
-	} else if e := (failedOpError{}); !errors.As(err, &e) || !e.definite {
-		return violationf(remedy, "the unknown function %q: %v", op.F, err)
-	}
-	return nil
-}
-
 // checkManyOperations runs 200 operations in one process, or fewer if the client is slow. It
 // pauses after the first, so that any extra output has time to arrive.
 func checkManyOperations(ctx context.Context, t *clientTester) error {

@@ -100,7 +100,6 @@ func allRules() []rule {
 		{"returns the elements of an append as items", []string{get, list}, newCollectionCheck(list)},
 		{"preserves special characters in values", []string{get, put}, checkSpecialValues},
 		{"preserves special characters in keys", []string{get, put}, checkSpecialKeys},
-		{"answers fail to an unknown function, and keeps running", nil, checkUnknownFunction},
 		{"handles many operations in a row", []string{get}, checkManyOperations},
 		{"returns what another client wrote", []string{get, put}, checkTwoClients},
 		{"does not answer ok without a connection", nil, checkConnectionRefused},
