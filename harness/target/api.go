@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/target/thirdparty"
 )
 
-// describedProtocol is a gRPC or HTTP API that the field api describes.
+// describedProtocol is an API that the field api describes.
 type describedProtocol struct {
 	*securableProtocol
 	api *apiclient.API
@@ -27,6 +27,7 @@ func (f *targetFile) parseAPI(dir string) (thirdparty.Protocol, error) {
 		Protocol: f.Protocol, Dir: dir, Settings: slices.AppendSeq(credentials, maps.Keys(f.Settings)),
 		AllowsLongPages: f.Listings.ExceedsLimit != "",
 		AllowsRepeats:   isTrue(f.Listings.Repeats),
+		OpenRedis:       openRedisConn,
 	})
 	if err != nil {
 		return nil, err

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness/target/client/apiclient"
 	"cartwheel/harness/target/thirdparty"
 )
 
 // checkClient validates the fields that say how clients talk to the store.
 func (f *targetFile) checkClient(all *fieldProblems) {
-	described := []string{"grpc", "http"}
+	described := []string{apiclient.GRPC, apiclient.HTTP}
 	names := slices.Concat(described, slices.Sorted(maps.Keys(builtinProtocols())))
 	known := strings.Join(names, ", ")
 	if len(names) == len(described) {
@@ -26,7 +27,8 @@ func (f *targetFile) checkClient(all *fieldProblems) {
 	needsAPI := slices.Contains(described, f.Protocol)
 	all.require(f.API != nil || !needsAPI, "protocol",
 		"describe get and put in the field api: see docs/reference/API.md")
-	all.require(f.API == nil || needsAPI, "api", "it needs protocol: grpc or protocol: http")
+	all.require(f.API == nil || needsAPI || f.Protocol == apiclient.Redis, "api",
+		"it needs one of the protocols grpc, http and redis")
 	all.require(f.Functions == nil || len(f.Functions) > 0, "functions",
 		"list the functions that the store has, such as [get, put]")
 }

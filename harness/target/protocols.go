@@ -4,6 +4,7 @@ package target
 
 import (
 	"cartwheel/harness"
+	"cartwheel/harness/target/client/apiclient"
 	"cartwheel/harness/target/client/etcd"
 	"cartwheel/harness/target/client/k2v"
 	"cartwheel/harness/target/client/login"
@@ -61,6 +62,10 @@ func openNATS(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 
 func openRedis(h thirdparty.Hello, l login.Login) (harness.Client, error) {
 	return redis.Open(h.Address, redisOptions(h, l)), nil
+}
+
+func openRedisConn(address string, l login.Login) apiclient.RedisConn {
+	return redis.OpenConn(address, l)
 }
 
 func openRedisCluster(h thirdparty.Hello, l login.Login) (harness.Client, error) {

@@ -18,10 +18,10 @@ const (
 	wordBytesMax   = 200      // a longer word is probably a padded value
 )
 
-// An answer is a node's response, in either protocol.
+// An answer is a node's response, in any protocol.
 type answer struct {
 	key, value string // of the request
-	status     string // such as 404 or NOT_FOUND
+	status     string // such as 404, NOT_FOUND, or the first word of an error of Redis
 	meaning    statusMeaning
 	header     http.Header
 	body       string // for gRPC: the message as JSON, or the text of the status

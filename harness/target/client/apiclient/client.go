@@ -22,13 +22,15 @@ var _ optional.TracedClient = (*Client)(nil)
 
 // Options are what a description needs from the rest of its target file.
 type Options struct {
-	Protocol string   // [GRPC] or [HTTP]
+	Protocol string   // [GRPC], [HTTP] or [Redis]
 	Dir      string   // paths of .proto files are relative to it
 	Settings []string // the settings that requests may use as variables
 	// AllowsLongPages says that a page of a listing may exceed its limit.
 	AllowsLongPages bool
 	// AllowsRepeats says that a listing may repeat a key, so a page may begin with $last.
 	AllowsRepeats bool
+	// OpenRedis returns a connection that connects with its first command. [Redis] requires it.
+	OpenRedis func(address string, l login.Login) RedisConn
 }
 
 // An API is a valid description of a store's API.
@@ -90,9 +92,12 @@ func (api *API) usualAnswersOf(kind answerKind) usualAnswers {
 func (api *API) Open(address string, l login.Login, settings map[string]string) *Client {
 	c := &Client{api: api, settings: settings}
 	c.Basic = c.Do
-	if api.options.Protocol == GRPC {
+	switch api.options.Protocol {
+	case GRPC:
 		c.transport = &grpcTransport{api: api, address: address, login: l}
-	} else {
+	case Redis:
+		c.transport = redisTransport{api.options.OpenRedis(address, l), api.description.functions}
+	default:
 		c.transport = newHTTPTransport(api.description, address, l)
 	}
 	return c

@@ -81,6 +81,9 @@ func (p *parser) parseComparison(pathText string, want *yamlfile.Node) compariso
 		p.addf(want.Line, "%.80q is no status of gRPC: choose from %s", c.want, strings.Join(grpcStatuses(), ", "))
 	case p.Protocol == HTTP && !httpStatusPattern.MatchString(c.want):
 		p.addf(want.Line, "%.80q is no status of HTTP, such as 404: compare a field as in {FIELD: VALUE}", c.want)
+	case p.Protocol == Redis && (c.want == "" || strings.Contains(c.want, " ")):
+		p.addf(want.Line, "%.80q is no status, which is OK or the first word of an error: "+
+			`compare the whole reply as in {$body: "*not found*"}`, c.want)
 	}
 	return c
 }

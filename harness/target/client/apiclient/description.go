@@ -13,8 +13,9 @@ import (
 
 // The names of the protocols in target files.
 const (
-	GRPC = "grpc"
-	HTTP = "http"
+	GRPC  = "grpc"
+	HTTP  = "http"
+	Redis = "redis"
 )
 
 // A description is the parsed field api of a target file.
@@ -31,6 +32,7 @@ type function struct {
 	line    int
 	method  string // of HTTP or of gRPC
 	url     urlTemplate
+	words   []textTemplate // of a command of Redis
 	headers map[string]textTemplate
 	body    *bodyTemplate // may be nil
 
@@ -184,6 +186,10 @@ func (p *parser) parseRequest(n *yamlfile.Node, arguments []string) *function {
 	}
 
 	call := n.Values["call"]
+	if p.Protocol == Redis {
+		return &function{line: call.Line, words: p.parseRedisCall(n)}
+	}
+
 	f := &function{line: call.Line, method: p.parseText(call), headers: p.parseHeaders(n.Values["headers"])}
 	if p.Protocol == HTTP {
 		f.method, f.url = p.parseHTTPCall(call)
@@ -212,7 +218,7 @@ func (p *parser) parseReadPaths(f *function, n *yamlfile.Node) {
 	switch {
 	case f.context != nil && f.clock != nil:
 		p.addf(f.clock.line, "set either context, which covers the whole answer, or clock, which each sibling has")
-	case f.value == nil && f.siblings == nil:
+	case f.value == nil && f.siblings == nil && p.Protocol != Redis:
 		p.addf(n.Line, "say where the answer has its value, as in value: FIELD, or value: $body for plain text")
 	case f.value == nil:
 		f.value = p.parsePath(n.Line, ".")

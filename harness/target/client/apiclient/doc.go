@@ -1,7 +1,7 @@
-// Package apiclient is the client of stores whose gRPC or HTTP API a target file describes, see
-// docs/reference/API.md.
+// Package apiclient is the client of stores whose API a target file describes: gRPC, HTTP, or
+// commands in the wire format of Redis. See docs/reference/API.md.
 //
-// Both protocols share the description, because messages of gRPC are handled in their JSON form. A
+// The protocols share the description, because all answers are handled in their JSON form. A
 // template builds the request, conditions classify the answer, and paths select its parts.
 //
 // No description covers all that a store may answer under faults. So the client learns the forms of

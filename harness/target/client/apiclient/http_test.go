@@ -31,7 +31,7 @@ func parseAPI(protocol, text string) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	return Parse(n, Options{Protocol: protocol, Dir: "testdata", Settings: []string{"w"}})
+	return Parse(n, Options{Protocol: protocol, Dir: "testdata", Settings: []string{"w"}, OpenRedis: openRedis})
 }
 
 func openClient(t *testing.T, protocol, description, address string) *Client {

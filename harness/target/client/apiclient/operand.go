@@ -121,8 +121,8 @@ func findTypedField(m protoreflect.Message, steps []string) (protoreflect.Messag
 	}
 
 	list := m.Get(field).List()
-	if i, err := strconv.ParseUint(steps[1], 10, 31); err == nil && int(i) < list.Len() {
-		return findTypedField(list.Get(int(i)).Message(), steps[2:])
+	if i, _ := parseIndex(steps[1], list.Len()); i >= 0 {
+		return findTypedField(list.Get(i).Message(), steps[2:])
 	}
 	return nil, nil
 }

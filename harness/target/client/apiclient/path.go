@@ -94,8 +94,8 @@ func (a *answer) descend(value any, steps []string) (any, bool) {
 		return a.descendEach(list, rest)
 	}
 
-	if index, err := strconv.ParseUint(step, 10, 31); err == nil && isList {
-		if int(index) >= len(list) {
+	if index, isIndex := parseIndex(step, len(list)); isIndex && isList {
+		if index < 0 {
 			return nil, true
 		}
 		return a.descend(list[index], rest)
@@ -108,6 +108,19 @@ func (a *answer) descend(value any, steps []string) (any, bool) {
 		return a.descend(child, rest)
 	}
 	return nil, false
+}
+
+// parseIndex returns the index that a step names in a list of some length, or -1 if there is no
+// such item. Negative steps count from the end.
+func parseIndex(step string, length int) (index int, isIndex bool) {
+	index, err := strconv.Atoi(step)
+	if index < 0 {
+		index += length
+	}
+	if err != nil || index < 0 || index >= length {
+		return -1, err == nil
+	}
+	return index, true
 }
 
 func (a *answer) descendEach(items []any, steps []string) (any, bool) {

@@ -3,6 +3,7 @@ package apiclient
 import (
 	"encoding/base64"
 	"strings"
+	"unicode/utf8"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
@@ -107,6 +108,8 @@ func (f *function) tokenFor(a *answer, context any, hasSiblings bool) ([]byte, e
 	switch {
 	case !hasSiblings && isEmpty(textOf(context)):
 		return nil, nil
+	case !utf8.ValidString(textOf(context)): // JSON would change it
+		return nil, mismatchf("the context is binary, so this store needs a client program: %v", a)
 	case context != nil:
 		return encodeJSON(context), nil
 	case f.context != nil:

@@ -30,7 +30,9 @@ type Options struct {
 }
 
 // Open returns a client of the server at an address.
-func Open(address string, o Options) harness.Client {
+func Open(address string, o Options) harness.Client { return newClient(address, o) }
+
+func newClient(address string, o Options) *client {
 	return &client{Options: o, pool: &redis.Pool{
 		MaxIdle:     1,
 		DialContext: func(ctx context.Context) (redis.Conn, error) { return dial(ctx, address, o.Login) },
