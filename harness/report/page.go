@@ -42,7 +42,8 @@ type runPage struct {
 	Data       []namedValue // archives of the nodes' data, with their sizes
 	Started    string
 	Tiles      []summaryTile
-	Steps      []stepView // of a scenario
+	Steps      []stepView    // of a scenario
+	StepsGraph template.HTML // see [analysis.drawSiblings]
 	Findings   []findingView
 	Pictures   []checkerPicture
 	Timeline   *renderedPlot // the first plot
@@ -171,6 +172,9 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	p.Pictures = checkerPictures(res)
 	p.Faults, p.Steps = a.faultRows(), a.stepViews()
 	p.Proof = a.newProofView()
+	if p.Steps != nil && p.Proof == nil { // a violation has pictures of its own
+		p.StepsGraph = a.drawSiblings()
+	}
 	p.Ops, p.OpsCut = a.opRows(p.Proof)
 	linked := make(map[int]bool, len(p.Ops))
 	for _, row := range p.Ops {
@@ -270,9 +274,10 @@ func (p *runPage) OtherFindings() []findingView {
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(v findingView) bool { return !p.isAside(v) })
 }
 
-// isAside holds for measurements, and on a failing page for every check that has passed.
+// isAside holds for measurements, for checks that a scenario's steps do not exercise, and on a failing
+// page for every check that has passed.
 func (p *runPage) isAside(v findingView) bool {
-	return v.Verdict == harness.Valid && (p.Proof != nil || v.Informational || v.Unsatisfied)
+	return v.Verdict == harness.Valid && (p.Proof != nil || v.Informational || v.Unsatisfied || v.Unchecked && p.Steps != nil)
 }
 
 // FoldsStatistics reports whether the reader has come for a violation or for the steps of a scenario,

@@ -1,8 +1,11 @@
 package report
 
 import (
+	"html/template"
+	"slices"
 	"sort"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
 )
 
@@ -47,14 +50,20 @@ func (a *analysis) stepViews() []stepView {
 
 // scriptRowOf returns the row of a call, unless the harness has made the call by itself.
 func scriptRowOf(c call) (row opRow, ok bool) {
-	op, done := script.AsWritten(*c.inv), script.AsWritten(*c.done)
-	c.inv, c.done = &op, &done
+	c = asWritten(c)
+	op := *c.inv
 	row = opRowOf(c, false)
 	if op.Fault != nil {
 		row.What, row.Saw = op.Action+" "+op.Fault.ID+": "+DescribeFault(*op.Fault), c.done.Error
 	}
 
 	return row, script.IsRequest(op) || op.Fault != nil
+}
+
+// asWritten returns a call with its values as the script has written them.
+func asWritten(c call) call {
+	c.inv, c.done = new(script.AsWritten(*c.inv)), new(script.AsWritten(*c.done))
+	return c
 }
 
 func (s *stepView) add(row opRow) {
@@ -71,4 +80,29 @@ func (s *stepView) add(row opRow) {
 		s.Rows = s.Rows[1:]
 		s.Omitted++
 	}
+}
+
+// drawSiblings returns the causal graph of the first key for which a read has returned siblings, or
+// nothing.
+func (a *analysis) drawSiblings() template.HTML {
+	i := slices.IndexFunc(a.calls, func(c call) bool { return c.inv.F == harness.Get && len(c.done.Siblings) > 1 })
+	if i < 0 {
+		return ""
+	}
+
+	g := &causalGraph{a: a, an: harness.Anomaly{Key: a.calls[i].inv.Key}}
+	writes := g.buildNodes()
+	for _, n := range writes {
+		isSibling := func(s harness.Sibling) bool { return s.Value == n.c.inv.Value }
+		n.isEvidence = slices.ContainsFunc(a.calls[i].done.Siblings, isSibling)
+		n.c = new(asWritten(*n.c))
+	}
+	for j, state := range g.copies {
+		g.copies[j].sibs = script.AsWritten(harness.Op{Siblings: state.sibs}).Siblings
+	}
+
+	g.selectWrites(writes)
+	g.layout()
+	width, height := g.draw()
+	return g.d.finish(width, height, "graph", "causal graph of key "+g.an.Key)
 }
