@@ -107,24 +107,27 @@ func TestPagesInABrowser(t *testing.T) {
 		page := open(t, IndexFile)
 		page.Expect(`text("h1")`, "failed 1 passed, 1 failed.")
 		page.Expect(`text("#failures h3, .specs tbody th, .specs td")`,
-			"FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
+			"FAILED: cart|Siblings|cart|no add is lost|in simulation|valid|cart|no add is lost|on real nodes|FAILED")
+		page.Expect(`all(".choice").map(box => box.dataset.link).join()`,
+			"valid/index.html,failing/index.html,scenario/index.html")
+		page.Expect(`text(".tile b")`, "all|0|0|1|0")
 		page.ExpectHostileText()
 		page.ExpectIntactPage()
 
-		page.Run(`all(".specs a.invalid")[0].click()`)
+		page.Run(`all(".specs a")[1].click()`)
 		page.Await(`all("#proof").length`)
 	})
 
 	t.Run("filter", func(t *testing.T) {
 		page := open(t, IndexFile)
 		page.Run(`all("a.tile.good")[0].click()`)
-		page.Await(`text(".runs .pill") === "valid|valid"`)
-		page.Expect(`all("#job").length`, "0")
+		page.Await(`text(".runs .pill") === "valid" && !all("#job").length`)
+		page.Expect(`text(".tile.chosen span")`, "valid")
 	})
 
 	t.Run("comparison", func(t *testing.T) {
 		page := open(t, IndexFile)
-		page.Run(`all(".runs input").slice(0, 2).forEach(box => box.click())`)
+		page.Run(`all(".choice").slice(1, 3).forEach(box => box.click())`)
 		page.Do(chromedp.Reload()) // the URL keeps the choice
 		page.Expect(`text("#compare thead a")`, "cart, seed 4711|scenario, seed 2")
 		page.Expect(`all("#compare .differs").some(row => row.textContent === "≠ verdictinvalidvalid")`, "true")

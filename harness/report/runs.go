@@ -27,9 +27,9 @@ const (
 // A runListPage is the page of all runs.
 type runListPage struct {
 	Root     string
-	Job      *Job // nil if the newest runs belong to none
-	Sections []runSection
-	Counts   []verdictCount // by class
+	Job      *jobView       // nil if the newest runs belong to none
+	Sections []runSection   // the runs that the job does not list
+	Counts   []verdictCount // of those runs, by class
 	Only     string         // the class to filter by; empty for all
 	Omitted  int            // older runs that are not listed
 	Names    [][2]string
@@ -67,7 +67,7 @@ type runRow struct {
 	Plan     harness.Plan // without its schedule
 	Started  time.Time
 	Ops      int // completed operations
-	Place    int // index in the list
+	Place    int // index in [runListPage.Figures]
 	page     bool
 	figures  []Figure
 }
@@ -140,9 +140,21 @@ func listRuns(results fs.FS) ([]runRow, error) {
 	return runs, err
 }
 
-// newRunListPage builds the page's data. If only is set, it includes only the runs of that class.
-func newRunListPage(root string, runs []runRow, only string) runListPage {
+// newRunListPage builds the page's data. job is optional. If only is set, the sections include only
+// the runs of that class.
+func newRunListPage(root string, job *Job, runs []runRow, only string) runListPage {
 	l := runListPage{Root: root, Only: only}
+	if job != nil {
+		l.Job, runs = newJobView(*job, runs)
+		for _, table := range l.Job.Tables {
+			for _, row := range table.Rows {
+				if row.Run != nil {
+					row.Run.Place = l.addFigures(row.Run.figures)
+				}
+			}
+		}
+	}
+
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
 		l.Counts = append(l.Counts, verdictCount{c, countClass(runs, c)})
 	}
@@ -160,22 +172,8 @@ func newRunListPage(root string, runs []runRow, only string) runListPage {
 		},
 	}
 
-	places := map[[2]string]int{}
-	for i, r := range runs {
-		r.Place = i
-		values := make(map[int]string, len(r.figures))
-		for _, f := range r.figures {
-			name := [2]string{f.Group, f.Name}
-			at, ok := places[name]
-			if !ok {
-				at = len(l.Names)
-				places[name] = at
-				l.Names = append(l.Names, name)
-			}
-			values[at] = f.Value
-		}
-
-		l.Figures = append(l.Figures, values)
+	for _, r := range runs {
+		r.Place = l.addFigures(r.figures)
 		s := &sections[0]
 		if r.Plan.ExpectsViolation() {
 			s = &sections[1]
@@ -201,6 +199,25 @@ func newRunListPage(root string, runs []runRow, only string) runListPage {
 	return l
 }
 
+// addFigures makes a run available for comparisons, and returns its index in l.Figures.
+func (l *runListPage) addFigures(figures []Figure) int {
+	values := make(map[int]string, len(figures))
+	for _, f := range figures {
+		name := [2]string{f.Group, f.Name}
+		at := slices.Index(l.Names, name)
+		if at < 0 {
+			at, l.Names = len(l.Names), append(l.Names, name)
+		}
+		values[at] = f.Value
+	}
+
+	l.Figures = append(l.Figures, values)
+	return len(l.Figures) - 1
+}
+
+// ShowsJob reports whether the page begins with a job. A filter leaves it out.
+func (l runListPage) ShowsJob() bool { return l.Job != nil && l.Only == "" }
+
 func countClass(runs []runRow, class string) (n int) {
 	for _, r := range runs {
 		if r.Class == class {
@@ -223,6 +240,9 @@ func formatVerdictCounts(runs []runRow) string {
 
 // Store names the store and its version.
 func (r runRow) Store() string { return storeNameWithVersion(r.Plan) }
+
+// Faults lists the run's faults with spaces, at which a line can break.
+func (r runRow) Faults() string { return strings.ReplaceAll(r.Plan.Nemesis, ",", ", ") }
 
 // LoadTime returns the length of the load. It is rounded, because a scenario has no planned length.
 func (r runRow) LoadTime() time.Duration {
@@ -279,7 +299,6 @@ func WriteRunList(results string) (err error) {
 		}
 	}
 
-	page := newRunListPage(filepath.Base(results), runs, "")
-	page.Job = readCurrentJob(os.DirFS(results), runs)
+	page := newRunListPage(filepath.Base(results), readCurrentJob(os.DirFS(results), runs), runs, "")
 	return WritePage(file, templateFiles, "runs.html", page)
 }

@@ -2,7 +2,7 @@
 (function () {
   "use strict";
   const section = document.getElementById("compare"), hint = document.getElementById("hint");
-  const boxes = [...document.querySelectorAll(".runs input")];
+  const boxes = [...document.querySelectorAll(".choice")];
   const groups = ["settings", "result", "anomalies", "operations", "latency"];
   let chosen = [];
 
@@ -13,18 +13,15 @@
     return e;
   }
 
-  const runOf = (box) => box.closest("tr").querySelector("td:nth-child(2) a");
-  const linkOf = (box) => runOf(box).getAttribute("href");
+  const linkOf = (box) => box.dataset.link;
 
   function head(table) {
     const row = make(make(table, "thead"), "tr");
     make(row, "th");
     for (const box of chosen) {
-      const textOf = (selector) => box.closest("tr").querySelector(selector).textContent;
-      const th = make(row, "th"), link = make(th, "a");
-      link.textContent = runOf(box).textContent + ", " + textOf(".seed");
-      link.href = linkOf(box);
-      make(make(th, "div"), "span", textOf(".started")).className = "soft";
+      const th = make(row, "th");
+      make(th, "a", box.dataset.name).href = linkOf(box);
+      make(make(th, "div"), "span", box.dataset.started).className = "soft";
     }
   }
 
@@ -63,7 +60,7 @@
     while (chosen.length > 2) chosen.shift().checked = false;
     compare();
     hint.textContent = chosen.length === 1
-      ? "Choose another run to compare it with " + runOf(chosen[0]).textContent + "."
+      ? "Choose another run to compare it with " + chosen[0].dataset.name + "."
       : "Choose two runs to compare them.";
     history.replaceState(null, "", "#" + chosen.map((c) => encodeURIComponent(linkOf(c))).join(","));
     if (chosen.length === 2) section.scrollIntoView({ block: "nearest" });

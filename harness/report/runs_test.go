@@ -121,7 +121,7 @@ func TestThousandRunsFitIntoAPage(t *testing.T) {
 		})
 	}
 
-	page, err := RenderPage(templateFiles, "runs.html", newRunListPage("results", runs, ""))
+	page, err := RenderPage(templateFiles, "runs.html", newRunListPage("results", nil, runs, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

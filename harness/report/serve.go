@@ -39,8 +39,7 @@ func Handler(results string) (http.Handler, error) {
 			return
 		}
 
-		list := newRunListPage(results, runs, r.FormValue("verdict"))
-		list.Job = readCurrentJob(root.FS(), runs)
+		list := newRunListPage(results, readCurrentJob(root.FS(), runs), runs, r.FormValue("verdict"))
 		page, err := RenderPage(templateFiles, "runs.html", list)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
