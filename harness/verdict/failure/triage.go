@@ -108,7 +108,7 @@ func (t *Triage) proposeName(unnamed []Instance) Signature {
 	elsewhere := func(in Instance) bool { return len(in.Possible) == 0 && in.Workload != example.Workload }
 	switch kinds := example.suspectedFaultKinds(); {
 	case symptomWithSite.MatchString(s.Symptom):
-	case len(kinds) > 0:
+	case len(kinds) > 0 && example.Is(Name(s.Symptom, kinds)): // the name of a script may not parse
 		s.Kinds = kinds
 	case t.WorkloadIfFaultFree && !slices.ContainsFunc(alike, elsewhere):
 		s.Workload = example.Workload

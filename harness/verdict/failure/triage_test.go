@@ -219,6 +219,15 @@ func TestNameBlamesOnlyTheFaultsOfItsExample(t *testing.T) {
 	}
 }
 
+func TestScriptThatNoNameCanHoldStillGivesAFailure(t *testing.T) {
+	res := failedRun("f1", exampleUnder("c", "stale-read", "f1", ""))
+	res.Faults[0].Fault.Kind, res.Faults[0].Fault.Name = "script", "./drop.sh in eth"
+
+	if got := new(Triage).Classify(InstancesInRun(res, nil)); len(got) != 1 || !got[0].Is(got[0].Name) {
+		t.Errorf("got %+v, want one failure that matches its name", got)
+	}
+}
+
 func TestEveryNameOfARunHasItsOwnExample(t *testing.T) {
 	both := exampleUnder("register c", "stale-read", "kill pause", "")
 	other := exampleUnder("unique c", "stale-read", "partition", "")
