@@ -274,10 +274,11 @@ func (p *runPage) OtherFindings() []findingView {
 	return slices.DeleteFunc(slices.Clone(p.Findings), func(v findingView) bool { return !p.isAside(v) })
 }
 
-// isAside holds for measurements, for checks that a scenario's steps do not exercise, and on a failing
-// page for every check that has passed.
+// isAside holds for measurements, for checks that a scenario's steps do not exercise, and on a
+// failing page for every check that has passed.
 func (p *runPage) isAside(v findingView) bool {
-	return v.Verdict == harness.Valid && (p.Proof != nil || v.Informational || v.Unsatisfied || v.Unchecked && p.Steps != nil)
+	isUnexercised := v.Unchecked && p.Steps != nil
+	return v.Verdict == harness.Valid && (p.Proof != nil || v.Informational || v.Unsatisfied || isUnexercised)
 }
 
 // FoldsStatistics reports whether the reader has come for a violation or for the steps of a scenario,

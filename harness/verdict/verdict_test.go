@@ -94,7 +94,9 @@ func TestValueOfAnotherKeyGivesTheHeadline(t *testing.T) {
 	}
 	checkers := []harness.Checker{
 		reports("lasting", harness.Anomaly{Kind: "lost-write", Key: "x"}),
-		reports("sanity", harness.Anomaly{Kind: "phantom", Key: "x", Element: "b", Ops: []int{2, 3}, Story: []string{"s"}}),
+		reports("sanity", harness.Anomaly{
+			Kind: "phantom", Key: "x", Element: "b", Ops: []int{2, 3}, Story: []string{"s"},
+		}),
 	}
 
 	for key, want := range map[string]string{"y": "sanity", "x": "lasting"} {

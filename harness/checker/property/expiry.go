@@ -195,8 +195,8 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 	return c.run(keys)
 }
 
-// lostWithOthers reports whether the values that vanished early are lost writes. That is so if several
-// values are gone, and a fault that loses data explains each of those with a TTL.
+// lostWithOthers reports whether the values that vanished early are lost writes. That is so if
+// several values are gone, and a fault that loses data explains each of those with a TTL.
 func (c *expiryCheck) lostWithOthers() bool {
 	early, lost := c.found.Counts[ExpiredEarly], c.found.Counts[replica.LostWrite]
 	return early > 0 && early+lost > 1 && !c.vanishedByItself
@@ -515,8 +515,8 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 	return false
 }
 
-// mayBeLostToFault reports whether a fault that loses data came between the last sign of a write and the
-// next read.
+// mayBeLostToFault reports whether a fault that loses data came between the last sign of a write
+// and the next read.
 func (c *expiryCheck) mayBeLostToFault(w *operation, reads []*operation) bool {
 	seen := w.inv.Time
 	for _, r := range reads {

@@ -250,9 +250,9 @@ func TestValuesThatAreLostTogetherHaveNotExpiredEarly(t *testing.T) {
 		gone    = "1 get x ok; 1 get y ok"
 	)
 	for script, want := range map[string]string{
-		written + kill + gone:                            "map[lost-write:2]",
-		written + gone:                                   "map[expired-early:2]",
-		written + pause + gone:                           "map[expired-early:2]",
+		written + kill + gone:  "map[lost-write:2]",
+		written + gone:         "map[expired-early:2]",
+		written + pause + gone: "map[expired-early:2]",
 		written + kill + "1 get x ok; 1 get y ok sees=b": "map[expired-early:1]",
 		written + "1 get x ok; " + kill + gone:           "map[expired-early:2]",
 		written + kill + "1 get x ok sees=a; " + gone:    "map[expired-early:2]",

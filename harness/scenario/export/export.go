@@ -66,8 +66,8 @@ func Write(ctx context.Context, w io.Writer, o Options) (harness.Verdict, error)
 		return "", engine.Invalidf("%w", err)
 	}
 
-	// The shell may have created the file in the store's package, which does not build while the file
-	// is empty. ImportDir has the name of the package despite that error.
+	// The shell may have created the file in the store's package, which does not build while the
+	// file is empty. ImportDir has the name of the package despite that error.
 	here, _ := build.ImportDir(".", 0)
 	clause := "package " + cmp.Or(here.Name, "scenarios") + "_test\n"
 	if _, err := io.WriteString(w, clause); err != nil {

@@ -43,8 +43,8 @@ func GroupOf(f failure.Failure, first Example) Group {
 	return g
 }
 
-// IsConsequenceOf reports whether another failure explains the group's failure. One run with both may
-// be chance, so at least half of the group's runs must have had an explanation.
+// IsConsequenceOf reports whether another failure explains the group's failure. One run with both
+// may be chance, so at least half of the group's runs must have had an explanation.
 func (g Group) IsConsequenceOf(other Group) bool {
 	return g.SameCauseAs == other.Name && g.Name != other.Name && 2*g.RunsAlone <= g.Count
 }
@@ -78,8 +78,8 @@ func (p Plan) EarlierNames(g Group) []string {
 }
 
 // SeenBefore returns what earlier hunts have recorded about a failure. The size is the largest
-// under any of the failure's names. A name with several kinds of fault may have had only one of them
-// before, because earlier releases chose one, and because shrinking removes needless faults.
+// under any of the failure's names. A name with several kinds of fault may have had only one of
+// them before, because earlier releases chose one, and because shrinking removes needless faults.
 func (p Plan) SeenBefore(g Group) (before Seen, found bool) {
 	names, s := p.EarlierNames(g), failure.Parse(g.Name)
 	for _, kind := range s.Kinds {

@@ -70,8 +70,8 @@ type Group struct {
 	Workloads []string `json:"workloads,omitempty"`
 	// For a crash, the less exact forms of Site.
 	Aliases []string `json:"aliases,omitempty"`
-	// The name of a more basic failure that has explained this one in a run, and the number of runs in
-	// which no failure has. See [Group.IsConsequenceOf].
+	// The name of a more basic failure that has explained this one in a run, and the number of runs
+	// in which no failure has. See [Group.IsConsequenceOf].
 	SameCauseAs string `json:"beside,omitempty"`
 	RunsAlone   int    `json:"runs_alone,omitempty"`
 	// On real nodes: the most violations that one run has had.

@@ -66,8 +66,9 @@ func (p huntPage) OtherFailures() []namedFailure {
 	return slices.DeleteFunc(p.Failures(), namedFailure.needsAction)
 }
 
-// isConsequenceOf is false for known failures, which stay as the user's list has grouped them. It is
-// also false for a cause with another status, so that a new failure never hides below an old one.
+// isConsequenceOf is false for known failures, which stay as the user's list has grouped them. It
+// is also false for a cause with another status, so that a new failure never hides below an old
+// one.
 func (f namedFailure) isConsequenceOf(cause namedFailure) bool {
 	return f.group.IsConsequenceOf(cause.group) && compareUrgency(f, cause) == 0 && f.Status != statusKnown
 }

@@ -102,7 +102,8 @@ func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 	}
 }
 
-// An earlier release has saved the test under a fault that the example lacks, or under another kind.
+// An earlier release has saved the test under a fault that the example lacks, or under another
+// kind.
 func TestRegressionTestOfAnEarlierReleaseStillFails(t *testing.T) {
 	c := caseUnder("kill", "pause")
 	c.Faults[0].ID, c.Faults[1].ID = "f1", "f2"
@@ -115,7 +116,8 @@ func TestRegressionTestOfAnEarlierReleaseStillFails(t *testing.T) {
 	})
 
 	for _, c.Failure = range []string{"lost-write under pause", "expired-early under kill"} {
-		if got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != harness.Invalid {
+		got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{})
+		if err != nil || got.Verdict != harness.Invalid {
 			t.Errorf("%s: got %+v, %v; want the failure to be back", c.Failure, got, err)
 		}
 	}

@@ -111,8 +111,8 @@ func (f Failure) explainsByOtherKey(effect Failure) bool {
 	})
 }
 
-// explainsByRule reports whether the effect follows from f under the same faults. It also holds if f
-// is the exit of a node, and the effect says that a node stayed down.
+// explainsByRule reports whether the effect follows from f under the same faults. It also holds if
+// f is the exit of a node, and the effect says that a node stayed down.
 func (f Failure) explainsByRule(effect Failure) bool {
 	if effect.Kind == unrecovered {
 		return !effect.AllRunning && f.Checker == crash.Name

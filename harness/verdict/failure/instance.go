@@ -143,8 +143,8 @@ func (in Instance) Among(names []string) (best string) {
 	return best
 }
 
-// suspectedFaultKinds returns the sorted kinds of fault that the name of a new failure may blame for
-// the instance. They are the first of these that exist:
+// suspectedFaultKinds returns the sorted kinds of fault that the name of a new failure may blame
+// for the instance. They are the first of these that exist:
 //
 //   - the clock faults, if skew explains the anomaly;
 //   - the faults of its example;
