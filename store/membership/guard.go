@@ -58,7 +58,8 @@ func (k *Keeper) Merge(ctx context.Context, from store.Member, other transition.
 		case cause != nil && !g.isAbandoned(ctx, h, other):
 			return h, cause
 		case cause != nil:
-			next, cause = other, fmt.Errorf("the other members continue another history than its disk: %w", cause)
+			next, cause = other, fmt.Errorf(
+				"the other members continue another history than its disk, and keep-data would merge the two: %w", cause)
 		case h.Outdated(g.Self.ID, swept) && !next.Fenced(g.Self.ID): // nobody accepts the data of a removed node
 			cause = fmt.Errorf("its disk knows version %d of the layout, and has missed the sweep of version %d: %w",
 				h.Newest().Number, swept, transition.ErrOutdated)
@@ -121,7 +122,8 @@ func (g Guard) checkName(h transition.History) error {
 	if g.ClusterName == "" || !h.Joined() || h.HasName(g.ClusterName) {
 		return nil
 	}
-	return fmt.Errorf("the layout is not that of the cluster %q: %w", g.ClusterName, store.ErrInvalid)
+	return fmt.Errorf("the layout is not that of the cluster %q (if --cluster-name is wrong, correct or remove it, "+
+		"and discard nothing): %w", g.ClusterName, store.ErrInvalid)
 }
 
 // CheckAddress returns an error if the history knows a node only at another address.
@@ -176,17 +178,13 @@ func (k *Keeper) mayHoldDeletedValues(ctx context.Context, next transition.Histo
 // One node with a wrong disk or a wrong address must never convince the others of that.
 func (g Guard) isAbandoned(ctx context.Context, h, other transition.History) bool {
 	if _, isMember := other.Oldest().Layout.Member(g.Self.ID); !isMember || CheckAddress(other, g.Self) != nil ||
-		other.Oldest().Layout.Partitions() != h.Oldest().Layout.Partitions() {
+		other.IsInitial() || other.Oldest().Layout.Partitions() != h.Oldest().Layout.Partitions() {
 		return false
 	}
 
-	switch {
-	case g.checkName(h) != nil:
+	hasRunAlone := other.Cluster() == h.Cluster() && len(h.Members()) == 1 // on a disk from before the cluster grew
+	if hasRunAlone || g.checkName(h) != nil {
 		return true
-	case other.IsInitial():
-		return false
-	case other.Cluster() == h.Cluster() && len(h.Members()) == 1:
-		return true // it has run alone on a disk from before the cluster grew
 	}
 
 	// Only its own members count, because another cluster may have this node's address by mistake.

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -195,6 +196,33 @@ func TestOldDisksNeverFormTheAbandonedClusterAgain(t *testing.T) {
 		all := store.ReadOptions{R: 3, Mode: store.Strict}
 		c.wantRead("n1", "later", all, "eggs")
 		c.wantRead("n1", "mistake", all)
+	})
+}
+
+// The operator adds a name to a cluster that has none, and wipes one node.
+func TestEmptyDiskWithAWrongNameFencesNobody(t *testing.T) {
+	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
+		c.put("n1", "cart", "milk", toAllThree)
+		restartAll := func(name string) {
+			for _, id := range three {
+				c.stop(id)
+			}
+			c.name, c.disks["n3"] = name, nil
+			for _, id := range three {
+				c.start(id)
+			}
+		}
+
+		restartAll("wrong")
+		time.Sleep(time.Minute)
+		if s := c.status("n1"); s.Fenced || !s.Unconfirmed || !strings.Contains(s.Fault, "--cluster-name") {
+			t.Errorf("got the fault %q, want an unconfirmed node that names the flag", s.Fault)
+		}
+
+		restartAll("")
+		c.keepData("n1")
+		c.waitUntilSettled()
+		c.wantRead("n3", "cart", store.ReadOptions{R: 3, Mode: store.Strict}, "milk")
 	})
 }
 
