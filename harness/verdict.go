@@ -120,6 +120,8 @@ type Anomaly struct {
 	Cycle []Dependency `json:"cycle,omitempty"`
 	// the store's own answers to Ops, in a line for each form
 	Answers []string `json:"answers,omitempty"`
+	// nil if the anomaly has neither requests nor faults, and in runs of earlier releases
+	Table *EvidenceTable `json:"table,omitempty"`
 	// if the anomaly is only presumed: the answers on which it depends and what to do, in lines
 	Question []string `json:"question,omitempty"`
 }

@@ -39,10 +39,9 @@ type analysis struct {
 	res     harness.Result
 	history *batch.History
 	// Statistics and plots cover all requests.
-	requests       batch.Requests
-	requestCount   int
-	finalReadCount int // set by [analysis.newFinalStateMatrix]
-	faultTimes     batch.Intervals
+	requests     batch.Requests
+	requestCount int
+	faultTimes   batch.Intervals
 
 	// In a long history, the lines and calls are only those of the keys with anomalies.
 	ops            []harness.Op

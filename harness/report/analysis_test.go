@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -95,18 +97,21 @@ func TestFormatting(t *testing.T) {
 		{GroupDigits(1234567), "1\u2009234\u2009567"},
 		{GroupDigits(-1234), "−1\u2009234"},
 		{GroupDigits(12), "12"},
-		{formatDuration(42 * time.Microsecond), "42 µs"},
-		{formatDuration(1234 * time.Microsecond), "1.23 ms"},
-		{formatDuration(3 * time.Second), "3.00 s"},
-		{formatSiblings([]harness.Sibling{{Value: "a, b"}, {Value: "c"}, {Value: "nothing"}}), `"a, b", c, "nothing"`},
+		{story.Duration(42 * time.Microsecond), "42 µs"},
+		{story.Duration(1234 * time.Microsecond), "1.23 ms"},
+		{story.Duration(3 * time.Second), "3.00 s"},
+		{
+			evidence.FormatSiblings([]harness.Sibling{{Value: "a, b"}, {Value: "c"}, {Value: "nothing"}}),
+			`"a, b", c, "nothing"`,
+		},
 		{plaintext.Truncate("añb", 2), "a…"},
 		{plaintext.Truncate("ab", 2), "ab"},
-		{valueLabel(`{"id":"v1","items":["a","b"]}`), "v1"},
+		{evidence.ValueLabel(`{"id":"v1","items":["a","b"]}`), "v1"},
 		{valueText(`{"id":"v1","items":["a","b"]}`), "v1 {a b}"},
 		{valueText(`[1]`), "[1]"},
-		{valueLabel(`{"id":"v1"`), `{"id":"v1"`},
-		{formatSiblings(nil), "nothing"},
-		{formatSiblings([]harness.Sibling{{Value: "a"}, {Tombstone: true}}), "a, deleted"},
+		{evidence.ValueLabel(`{"id":"v1"`), `{"id":"v1"`},
+		{evidence.FormatSiblings(nil), "nothing"},
+		{evidence.FormatSiblings([]harness.Sibling{{Value: "a"}, {Tombstone: true}}), "a, deleted"},
 		{formatLinks([]harness.Link{
 			{From: "n1", To: "n2"},
 			{From: "n2", To: "n1"},

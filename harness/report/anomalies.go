@@ -2,12 +2,9 @@ package report
 
 import (
 	"slices"
-	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/finding/anomalykind"
-	"cartwheel/harness/finding/label"
 )
 
 // An anomalyGroup is all anomalies of one kind in a finding.
@@ -58,49 +55,4 @@ func warnings(res harness.Result) (all []string) {
 		all = append(all, f.Warnings...)
 	}
 	return all
-}
-
-// activeFaults names the faults of an anomaly. It is empty if the run had no faults, or if the
-// result does not say.
-func activeFaults(res harness.Result, an *harness.Anomaly) string {
-	var names []string
-	for _, f := range res.Faults {
-		if slices.Contains(an.Faults, f.Fault.ID) {
-			names = append(names, f.Fault.ID+" ("+DescribeFault(f.Fault)+")")
-		}
-	}
-	if an.Faults != nil && len(names) == 0 {
-		return "none"
-	}
-	if len(names) > faultsListedMax {
-		names = append(names[:faultsListedMax], "and "+GroupDigits(len(names)-faultsListedMax)+" more")
-	}
-	return strings.Join(names, ", ")
-}
-
-// firstViolationSentences says what happened in the first violation of a run, and in its first
-// crash, which may be the reason for it. It does not repeat the headline.
-func firstViolationSentences(res harness.Result) (sentences []string) {
-	lead := firstViolation(res)
-	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
-			continue
-		}
-		an := &f.Anomalies[0]
-		if an != lead && f.Checker != crash.Name {
-			continue
-		}
-
-		sentences = append(sentences, label.ExplanationStart(*an)...)
-		text := strings.Join(sentences, " ")
-		unnamed := func(id string) bool { return !strings.Contains(text, id) }
-		if slices.ContainsFunc(an.Faults, unnamed) {
-			sentences = append(sentences, "Faults at that time: "+activeFaults(res, an)+".")
-		}
-	}
-
-	head, _ := headline(res)
-	return slices.DeleteFunc(sentences, func(s string) bool {
-		return strings.Contains(withoutExample(head, res.Findings), strings.TrimSuffix(s, "."))
-	})
 }

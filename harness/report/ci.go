@@ -24,7 +24,7 @@ func WriteJUnit(w io.Writer, results []harness.Result) error {
 		s := junit.ForRun(runTitle(res), res)
 		verdict := verdictClass(res, res.Verdict)
 		for _, f := range res.Findings {
-			s.Add(f.Checker, findingClass(res, f), label.SummaryWithExplanation(f), findingText(res, f))
+			s.Add(f.Checker, findingClass(res, f), label.SummaryWithExample(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
@@ -55,8 +55,8 @@ func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 
 		first, more := headline(res)
 		reasons := append([]string{withoutExample(first, res.Findings)}, more...)
-		if what := firstViolationSentences(res); len(what) > 0 {
-			reasons = slices.Insert(reasons, 1, strings.Join(what, " "))
+		if an := firstViolation(res); an != nil {
+			reasons = slices.Insert(reasons, 1, label.Statement(*an))
 		}
 
 		for _, f := range res.Findings {

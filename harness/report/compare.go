@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
+	"cartwheel/harness/finding/story"
 	"cartwheel/internal/plaintext"
 )
 
@@ -82,9 +83,9 @@ func ComparableFigures(res harness.Result) []Figure {
 		add("operations", where+" faults", countOutcomes(where, res).formatAckedShare())
 	}
 	if l := res.Latency; l != (harness.Latency{}) {
-		add("latency", "p50", formatDuration(l.P50))
-		add("latency", "p99", formatDuration(l.P99))
-		add("latency", "p99.9", formatDuration(l.P999))
+		add("latency", "p50", story.Duration(l.P50))
+		add("latency", "p99", story.Duration(l.P99))
+		add("latency", "p99.9", story.Duration(l.P999))
 	}
 	return all
 }

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
 	"cartwheel/harness/finding/label"
+	"cartwheel/harness/finding/story"
 	"cartwheel/internal/confidence"
 	"cartwheel/internal/plaintext"
 )
@@ -121,5 +122,5 @@ func (s Side) formatMedianLatency(percentile func(harness.Latency) time.Duration
 	}
 	slices.Sort(all)
 	return fmt.Sprintf("%s (%s to %s)",
-		formatDuration(all[len(all)/2]), formatDuration(all[0]), formatDuration(all[len(all)-1]))
+		story.Duration(all[len(all)/2]), story.Duration(all[0]), story.Duration(all[len(all)-1]))
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -177,7 +179,7 @@ func replicaContents(c call) string {
 }
 
 func replicaStateLabel(c call) string {
-	text := formatSiblings(c.done.Siblings)
+	text := evidence.FormatSiblings(c.done.Siblings)
 	switch {
 	case len(text) <= copyRunes:
 	case len(c.done.Siblings) > 1:
@@ -270,13 +272,13 @@ func (p *copiesPicture) drawColumns() {
 			}
 
 			p.d.openGroup(class, fmt.Sprintf("#%d: %s held %s at %s",
-				c.inv.Index, n, formatSiblings(c.done.Siblings), formatInstant(c.end)), "")
+				c.inv.Index, n, evidence.FormatSiblings(c.done.Siblings), story.Time(c.end)), "")
 			p.d.rect(x-copyColumnWidth/2+7, p.rowY(j)-12, copyColumnWidth-14, 24, 4, "")
 			p.d.text(x, p.rowY(j)+4, `class="small mid"`, replicaStateLabel(c))
 			p.d.closeGroup(false)
 		}
 
-		p.d.text(x, p.rowY(len(p.nodes))-2, `class="small soft mid"`, formatInstant(column.at))
+		p.d.text(x, p.rowY(len(p.nodes))-2, `class="small soft mid"`, story.Time(column.at))
 		if column.final {
 			p.d.text(x, p.rowY(len(p.nodes))+12, `class="small soft mid"`, "after the load")
 		}
@@ -296,7 +298,7 @@ func (p *copiesPicture) drawWrites(x float64, writes []call) {
 
 	label := strings.TrimSpace(w.inv.F + " " + w.inv.Element)
 	if w.inv.Value != "" {
-		label = w.inv.F + " " + valueLabel(w.inv.Value)
+		label = w.inv.F + " " + evidence.ValueLabel(w.inv.Value)
 	}
 	if w.outcome() != harness.OK {
 		label += "?"

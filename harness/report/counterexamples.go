@@ -39,34 +39,6 @@ func hasLongCounterexample(an harness.Anomaly) bool {
 	return len(an.Ops) > 0 && len(an.Core) > max(counterexampleLinesMax, len(an.Ops))
 }
 
-// A counterexampleView shows the minimal set of operations that exhibits an anomaly.
-type counterexampleView struct {
-	File string
-	Rows []opRow
-	Of   int  // number of operations in the whole history
-	Long bool // see hasLongCounterexample
-}
-
-func (a *analysis) newCounterexampleView(an harness.Anomaly, number int) *counterexampleView {
-	v := &counterexampleView{
-		File: counterexampleFile(number), Of: a.requestCount + a.finalReadCount, Long: hasLongCounterexample(an),
-	}
-	if v.Long {
-		an.Core = slices.Sorted(slices.Values(a.evidenceInvocations(an)))
-	}
-
-	for _, i := range an.Core {
-		if c := a.callByLine[i]; c != nil && c.inv.Index == i {
-			v.Rows = append(v.Rows, opRowOf(*c, slices.Contains(an.Ops, i) || slices.Contains(an.Ops, c.done.Index)))
-		}
-	}
-
-	if len(v.Rows) == 0 {
-		return nil
-	}
-	return v
-}
-
 // writeCounterexamples writes the core files, replacing those of an earlier report.
 func writeCounterexamples(dir string, res harness.Result, h []harness.Op) error {
 	old, err := filepath.Glob(filepath.Join(dir, "core-*.jsonl"))

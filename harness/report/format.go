@@ -3,9 +3,7 @@ package report
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -66,26 +64,6 @@ func FormatPercent(share float64) string {
 	}
 	return fmt.Sprintf("%.1f%%", 100*share)
 }
-
-// formatDuration formats a duration with three significant digits.
-func formatDuration(d time.Duration) string {
-	switch {
-	case d < time.Millisecond:
-		return fmt.Sprintf("%d µs", d.Microseconds())
-	case d < 10*time.Millisecond:
-		return fmt.Sprintf("%.2f ms", float64(d)/1e6)
-	case d < 100*time.Millisecond:
-		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
-	case d < time.Second:
-		return fmt.Sprintf("%.0f ms", float64(d)/1e6)
-	case d < 100*time.Second:
-		return fmt.Sprintf("%.2f s", d.Seconds())
-	}
-	return d.Round(time.Second).String()
-}
-
-// formatInstant shows a time since the run began.
-func formatInstant(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
 
 func formatSpan(start, stop time.Duration) string {
 	return fmt.Sprintf("%.2f – %.2f s", start.Seconds(), stop.Seconds())
@@ -253,32 +231,6 @@ func formatLinks(ls []harness.Link) string {
 	return strings.Join(out, "; ")
 }
 
-// opLabel returns a short label for an operation, using the workload's action if it has one.
-func opLabel(op harness.Op) string {
-	switch {
-	case op.F == harness.EarlierRead:
-		return "read of an earlier run's key"
-	case op.Action != "" && op.Element != "":
-		return op.Action + " " + op.Element
-	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
-		return op.Action + " " + valueLabel(op.Value)
-	case op.F == harness.Put:
-		return "put " + valueLabel(op.Value)
-	case len(op.Args) > 0:
-		return op.F + " " + valueLabel(string(op.Args))
-	}
-	return op.F
-}
-
-// valueLabel names a value as the checkers' explanations do, and a set or list by its elements.
-func valueLabel(value string) string {
-	var v struct{ Items []string }
-	if strings.HasPrefix(value, `{"items":[`) && json.Unmarshal([]byte(value), &v) == nil {
-		return story.Value("[" + strings.Join(v.Items, ", ") + "]")
-	}
-	return story.Value(value)
-}
-
 // valueText formats a whole value. It shows a cart as its ID and its items.
 func valueText(value string) string {
 	var v struct {
@@ -292,46 +244,4 @@ func valueText(value string) string {
 		return v.ID
 	}
 	return v.ID + " {" + strings.Join(v.Items, " ") + "}"
-}
-
-// ambiguousValuePattern matches a value that looks like another answer without quotes: like none,
-// like several siblings, or like a value with fewer spaces.
-var ambiguousValuePattern = regexp.MustCompile(`^(nothing|deleted|)$|, |  |^ | $`)
-
-// formatSiblings formats the siblings that an operation returned.
-func formatSiblings(sibs []harness.Sibling) string {
-	if len(sibs) == 0 {
-		return "nothing"
-	}
-	out := make([]string, len(sibs))
-	for i, s := range sibs {
-		out[i] = valueLabel(s.Value)
-		if s.Tombstone {
-			out[i] = "deleted"
-		} else if out[i] == s.Value && ambiguousValuePattern.MatchString(s.Value) {
-			out[i] = strconv.Quote(s.Value)
-		}
-	}
-	return strings.Join(out, ", ")
-}
-
-// formatResponse shows the result of a custom function, or else the siblings of an answer.
-func formatResponse(done harness.Op) string {
-	switch {
-	case len(done.Result) > 0:
-		return valueLabel(string(done.Result))
-	case done.Listing != nil:
-		return "[" + strings.Join(done.Listing.Keys, ", ") + "]"
-	case done.F == harness.Owners:
-		return nodeList(done.Owners)
-	}
-	return formatSiblings(done.Siblings)
-}
-
-// keysLabel lists the keys of an operation, or gives the prefix of a scan.
-func keysLabel(op harness.Op) string {
-	if op.Page != nil {
-		return op.Page.Prefix + "…"
-	}
-	return strings.Join(op.AllKeys(), ", ")
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -136,7 +138,7 @@ func (g *causalGraph) collectFinalStates(byValue map[string]*causalGraphNode) {
 	var order []string
 	for _, n := range slices.Sorted(maps.Keys(last)) {
 		c := last[n]
-		id := cmp.Or(c.done.State, formatResponse(*c.done))
+		id := cmp.Or(c.done.State, evidence.FormatResponse(*c.done))
 		if groups[id] == nil {
 			groups[id] = &finalStateGroup{sibs: c.done.Siblings}
 			order = append(order, id)
@@ -368,9 +370,9 @@ func siblingText(tombstone bool, value string) string {
 // writeNodeTitle labels a write with its action and its value. The final states list only values.
 func writeNodeTitle(op harness.Op) string {
 	if op.Action == "" || op.Value == "" {
-		return opLabel(op)
+		return story.Title(op)
 	}
-	return opLabel(op) + ": " + valueLabel(op.Value)
+	return story.Title(op) + ": " + evidence.ValueLabel(op.Value)
 }
 
 func (g *causalGraph) drawNode(n *causalGraphNode) {

@@ -8,21 +8,18 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/finding/label"
-	"cartwheel/harness/history/calls"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
 // Limits that keep an issue short.
 const (
-	issueAnomalyKindsMax = 3   // kinds that are shown
-	issueOpsMax          = 20  // operations per anomaly, counted separately for evidence and others
-	issueFaultsMax       = 40  // faults that are listed
-	issueCellLenMax      = 300 // characters of an operation, and of its result
+	issueAnomalyKindsMax = 3  // kinds that are shown
+	issueFaultsMax       = 40 // faults that are listed
 )
 
 // An Issue is a bug report for the maintainers of a store, about one invalid run.
@@ -39,6 +36,8 @@ type Issue struct {
 
 // Write writes the issue in GitHub Flavored Markdown.
 func (i Issue) Write(w io.Writer) error {
+	evidence.AddTables(i.Result, i.History) // earlier releases stored none
+
 	var b strings.Builder
 	first, more := headline(i.Result)
 	fmt.Fprintf(&b, "# %s\n\n", i.escapeInline(withoutExample(first, i.Result.Findings)))
@@ -119,94 +118,21 @@ func (i Issue) writeSetup(b *strings.Builder) {
 }
 
 func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
-	an := g.examples[0]
+	an := *g.examples[0]
+	if an.Table != nil { // a secret must be masked before the table can cut it in two
+		an.Table = new(*an.Table)
+		an.Table.Rows = slices.Clone(an.Table.Rows)
+		for n, r := range an.Table.Rows {
+			an.Table.Rows[n].What, an.Table.Rows[n].Result = i.Mask(r.What), i.Mask(r.Result)
+		}
+	}
+
 	fmt.Fprintf(b, "\n## %s\n\n", i.escapeInline(g.title()))
-	if len(an.Story) > 0 {
-		i.writeCodeBlock(b, "text", strings.Join(an.Story, "\n"))
-		b.WriteString("\n")
+	i.writeCodeBlock(b, "text", strings.Join(evidence.Explain(an), "\n"))
+	if an.Table != nil {
+		b.WriteString("\nTimes count from the start of the load. A request that failed had no effect, and one " +
+			"whose result is unknown may have had one.\n")
 	}
-
-	if active := activeFaults(i.Result, an); active != "" {
-		fmt.Fprintf(b, "Faults at that time: %s\n\n", i.escapeInline(active))
-	}
-	if an.Site != "" { // a crash has its log, and no operations
-		return
-	}
-
-	title, chosen := "The minimal history that shows it", an.Core
-	if len(chosen) == 0 || hasLongCounterexample(*an) {
-		title, chosen = "The operations that show it", an.Ops
-	}
-
-	var table strings.Builder
-	shown, omitted := map[bool]int{}, 0 // by whether the checker names the operation
-	cells := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(cells, "index\tstart\tend\tclient\tnode\toperation\toutcome")
-
-	for _, c := range calls.FromHistory(i.History) {
-		among := func(ops []int) bool {
-			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
-		}
-		switch named := among(an.Ops); {
-		case !among(chosen) && !(named && c.Done.Kind == harness.Info): // it may be the trigger
-		case shown[named] == issueOpsMax:
-			omitted++
-		default:
-			shown[named]++
-			_, _ = fmt.Fprintln(cells, i.formatOpRow(*c.Inv, *c.Done))
-		}
-	}
-
-	if _ = cells.Flush(); len(shown) == 0 { // writing to a builder cannot fail
-		return
-	}
-	if omitted > 0 {
-		fmt.Fprintf(&table, "(%d more are in the run's history.jsonl)\n", omitted)
-	}
-
-	fmt.Fprintf(b, "%s, with times in seconds since the load began. `ok` took effect, `fail` did "+
-		"not, and `info` may have:\n\n", title)
-	i.writeCodeBlock(b, "text", table.String())
-}
-
-// formatOpRow returns the cells of an operation, with tabs between them.
-func (i Issue) formatOpRow(inv, done harness.Op) string {
-	client, f, index, end := fmt.Sprint(inv.Process), inv.F, fmt.Sprint(inv.Index), "never"
-	if inv.IsSample() {
-		client = "sample"
-	} else if inv.Process == harness.FinalProcess {
-		client = "final"
-	}
-	if f == harness.ReplicaRead {
-		f = cmp.Or(inv.Action, harness.Get)
-	}
-	if done.Index >= 0 {
-		index = fmt.Sprintf("%s,%d", index, done.Index)
-		end = fmt.Sprintf("%.3f", done.Time.Seconds())
-	}
-
-	words := func(all ...string) string {
-		return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), " ")
-	}
-	var values []string
-	for _, s := range done.Siblings {
-		values = append(values, map[bool]string{true: "deleted", false: s.Value}[s.Tombstone])
-	}
-
-	answer := cmp.Or(string(done.Result), strings.Join(values, ", "))
-	if answer == "" && f == harness.Get && done.Kind == harness.OK {
-		answer = "nothing"
-	}
-
-	cells := []string{
-		index, fmt.Sprintf("%.3f", inv.Time.Seconds()), end, client, string(inv.Node),
-		words(f, keysLabel(inv), inv.Element, inv.Value, string(inv.Args)),
-		words(string(done.Kind), answer, done.Error),
-	}
-	for n, cell := range cells {
-		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCellLenMax))
-	}
-	return strings.Join(cells, "\t")
 }
 
 func (i Issue) writeFaults(b *strings.Builder) {

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/trace"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -339,9 +340,9 @@ func (l *lamportDiagram) formatVersions(vs []harness.Sibling) string {
 		}
 	}
 	if len(known) > shown {
-		return plaintext.Truncate(formatSiblings(known[:shown-1]), 20) + fmt.Sprintf(" +%d", len(known)-shown+1)
+		return plaintext.Truncate(evidence.FormatSiblings(known[:shown-1]), 20) + fmt.Sprintf(" +%d", len(known)-shown+1)
 	}
-	return plaintext.Truncate(formatSiblings(known), 22)
+	return plaintext.Truncate(evidence.FormatSiblings(known), 22)
 }
 
 // omissionNote returns a note on the messages that are not drawn, and on a truncated trace file.

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/trace"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -45,7 +47,7 @@ func (l *lamportDiagram) draw() template.HTML {
 	}
 
 	label := fmt.Sprintf("messages about key %s from %s to %s",
-		l.focus.Key, formatInstant(l.focus.Start), formatInstant(l.endTime()))
+		l.focus.Key, story.Time(l.focus.Start), story.Time(l.endTime()))
 	return l.d.finish(l.width, l.bottom, "lamport", label)
 }
 
@@ -83,7 +85,7 @@ func (l *lamportDiagram) drawTimeLabels() {
 		if i > 0 && p.at-l.stops[i-1].at >= lamportLabeledGapMin {
 			mid := (p.y + l.stops[i-1].y) / 2
 			l.d.line(lamportGutter-8, mid, l.width-8, mid, `class="divide"`)
-			l.d.text(8, mid+4, `class="small soft"`, formatDuration(p.at-l.stops[i-1].at)+" later")
+			l.d.text(8, mid+4, `class="small soft"`, story.Duration(p.at-l.stops[i-1].at)+" later")
 			free = mid + lamportLabelHeight
 		}
 		if p.y >= free && p.y+4 < l.bottom {
@@ -91,7 +93,7 @@ func (l *lamportDiagram) drawTimeLabels() {
 				l.stops[i+1].y-p.y < 2*lamportLabelHeight+8 {
 				continue
 			}
-			l.d.text(lamportGutter-14, p.y+4, `class="small soft end"`, formatInstant(p.at))
+			l.d.text(lamportGutter-14, p.y+4, `class="small soft end"`, story.Time(p.at))
 			free = p.y + 2.4*lamportLabelHeight
 		}
 	}
@@ -182,10 +184,10 @@ func (l *lamportDiagram) drawOpText(c call) {
 	x, room := l.clientX(l.thread(c.inv.Process))-11, opTextRunes
 	l.d.openGroup("optext"+l.opClass(c), callTooltip(c), l.href(c))
 	l.d.text(x, l.timeY(c.inv.Time)+10,
-		`class="small end halo bold"`, plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(*c.inv)), room))
+		`class="small end halo bold"`, plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, story.Title(*c.inv)), room))
 	result := string(c.outcome())
 	if c.inv.F == harness.Get && c.outcome() == harness.OK {
-		result = "→ " + formatSiblings(c.done.Siblings)
+		result = "→ " + evidence.FormatSiblings(c.done.Siblings)
 	}
 	if c.end <= l.endTime() {
 		l.d.text(x, l.timeY(c.end)-2, `class="small end halo"`, plaintext.Truncate(result, room))
@@ -273,7 +275,7 @@ func (l *lamportDiagram) arrowTooltip(r messageArrow) string {
 	}
 
 	fmt.Fprintf(&b, "; sent %s, %s after %s",
-		formatInstant(r.Time), describeDelivery(r.Outcome), formatDuration(r.Ended-r.Time))
+		story.Time(r.Time), describeDelivery(r.Outcome), story.Duration(r.Ended-r.Time))
 	if r.Tries > 1 {
 		fmt.Fprintf(&b, " and %d transmissions", r.Tries)
 	}
@@ -311,7 +313,7 @@ func (l *lamportDiagram) drawEvents(x float64, n harness.NodeID) {
 		if word == "" {
 			word = e.Detail
 		}
-		l.d.openGroup("event "+e.Event, fmt.Sprintf("%s %s at %s", n, word, formatInstant(e.Time)), "")
+		l.d.openGroup("event "+e.Event, fmt.Sprintf("%s %s at %s", n, word, story.Time(e.Time)), "")
 		l.d.circle(x, y, 5, "")
 		l.d.text(x+9, y+4, `class="small halo bold"`, plaintext.Truncate(word, 26))
 		l.d.closeGroup(false)

@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -265,7 +266,7 @@ func (l *laneDiagram) drawFaultBands() {
 func (l *laneDiagram) drawLanes() {
 	for _, p := range l.clients {
 		y := l.clientY(p)
-		l.d.text(laneGutter-12, y+4, `class="lane end"`, fmt.Sprintf("client %d", p))
+		l.d.text(laneGutter-12, y+4, `class="lane end"`, fmt.Sprintf("process %d", p))
 		l.d.line(laneGutter, y, l.width-10, y, `class="rail"`)
 	}
 	for i, n := range l.nodes {
@@ -322,9 +323,9 @@ func (l *laneDiagram) drawCall(c call) {
 	l.drawReplies(c, x2, y, strings.Contains(class, "lost"))
 	l.d.openGroup(class, callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 	l.d.rect(x1, y-7, x2-x1, 14, 4, `class="bar"`)
-	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, opLabel(*c.inv))
+	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, story.Title(*c.inv))
 	if (c.inv.F == harness.Get || len(c.done.Result) > 0) && c.outcome() == harness.OK {
-		label += " → " + formatResponse(*c.done)
+		label += " → " + evidence.FormatResponse(*c.done)
 	}
 	if c.outcome() != harness.OK {
 		label += " (" + string(c.outcome()) + ")"
@@ -403,7 +404,7 @@ func (l *laneDiagram) drawFinalReads() {
 		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 		l.d.rect(x, l.nodeY(i)-11, laneFinalReadsWidth-16, 22, 4, `class="bar"`)
 		l.d.text(x+8, l.nodeY(i)+4, `class="small"`,
-			plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, formatResponse(*c.done)), laneFinalRunes))
+			plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, evidence.FormatResponse(*c.done)), laneFinalRunes))
 		l.d.closeGroup(true)
 	}
 }
@@ -418,15 +419,15 @@ func (l *laneDiagram) drawTicks() {
 			continue
 		}
 		last = x
-		l.d.text(x, y+2, `class="small soft mid"`, formatInstant(t))
+		l.d.text(x, y+2, `class="small soft mid"`, story.Time(t))
 	}
 }
 
 func callTooltip(c call) string {
-	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, opLabel(*c.inv),
-		keysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), formatDuration(c.latency()))
+	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, story.Title(*c.inv),
+		evidence.KeysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), story.Duration(c.latency()))
 	if c.outcome() == harness.OK && len(c.done.Siblings)+len(c.done.Result) > 0 {
-		s += ", saw " + formatResponse(*c.done)
+		s += ", saw " + evidence.FormatResponse(*c.done)
 	}
 	if c.done.Error != "" {
 		s += ", " + c.done.Error

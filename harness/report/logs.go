@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/finding/anomalykind"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/report/logs"
 )
 
@@ -107,7 +108,7 @@ func logMarks(res harness.Result, h []harness.Op) []logs.EventMarker {
 			what += " with " + in.Status
 		}
 		if what != "" && in.Lag > 0 {
-			what += ", within the last " + formatDuration(in.Lag)
+			what += ", within the last " + story.Duration(in.Lag)
 		}
 		if what != "" {
 			add(in.At, "process", string(in.Node)+" "+what)

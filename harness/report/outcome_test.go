@@ -53,30 +53,35 @@ func TestEveryReportLeadsWithWhatHappened(t *testing.T) {
 	all := []harness.Result{{
 		Verdict: harness.Invalid, Reasons: []string{"headline", "other reason"},
 		Findings: []harness.Finding{{Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{
-			Story: []string{"A put was lost.", "n1 lost power.", "Note: wait longer."},
+			Story: []string{"A put was lost.", "n1 lost power.", "n2 too.", "The decisive fact."},
 			Ops:   []int{1, 2}, Core: make([]int, 500),
 		}}}},
 	}}
 
-	var text, summary, xml strings.Builder
+	var screen, text, summary, xml strings.Builder
 	dir := t.TempDir()
 	written := errors.Join(WriteText(&text, all[0]), WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all),
-		Write(dir, all[0], batch.Of(nil)))
+		NewScreen(all[0]).Write(&screen), Write(dir, all[0], batch.Of(nil)))
 	page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	if err := errors.Join(written, err); err != nil {
 		t.Fatal(err)
 	}
 
 	for end, report := range map[string]string{
-		"other reason": text.String(), "<details>": summary.String(), "CDATA": xml.String(),
+		"other reason": screen.String(), "<details>": summary.String(), "CDATA": xml.String(),
 		"</header>": string(page),
 	} {
 		top, _, _ := strings.Cut(report, end)
-		if !strings.Contains(top, "n1 lost power") || strings.Contains(top, "wait longer") {
+		if !strings.Contains(top, "A put was lost.") {
 			t.Errorf("a report begins with:\n%s", top)
 		}
 	}
 
+	for _, report := range []string{screen.String(), text.String(), xml.String(), string(page)} {
+		if !strings.Contains(report, "The decisive fact.") {
+			t.Errorf("a report lacks the last sentence:\n%s", report)
+		}
+	}
 	if !strings.Contains(text.String(), "counterexample: 2 lines") {
 		t.Errorf("the long core is shown:\n%s", &text)
 	}

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/trace"
+	"cartwheel/harness/verdict/evidence"
 )
 
 // Limits of a page, so that a long run still opens on a phone.
@@ -24,7 +25,6 @@ const (
 	keyMatrixMax            = 24      // keys in the matrix of final states
 	embeddedPictureBytesMax = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
 	failedProbesShownMax    = 6       // failing probes shown for each fault
-	faultsListedMax         = 4       // faults listed for an anomaly
 	probesListedMax         = 4       // probes listed per phase of a fault; more are only counted
 )
 
@@ -34,7 +34,6 @@ type runPage struct {
 	Verdict    string // display name of the verdict
 	Class      string // CSS class of the page and its verdict, see [verdictClass]
 	Headline   string
-	Lead       []string
 	Proof      *proofView // nil unless the run has a violation
 	Reasons    []string   // the reasons after the headline
 	Warnings   []warningView
@@ -96,18 +95,18 @@ type namedValue struct{ Name, Value string }
 
 type anomalyView struct {
 	harness.Anomaly
-	Number  int
-	Active  string        // see activeFaults
-	Proof   []int         // invocation indices of its operations
-	Drawing template.HTML // diagram of its dependency cycle
-	Lanes   template.HTML
-	Copies  template.HTML
-	Graph   template.HTML
-	Caption string // caption of the graph
-	Core    *counterexampleView
-	Log     []string // the lines of its story that quote a log
-	LogLink string   // the link to it in the logs
-	Logged  []string // see addLogExcerpts
+	Number   int
+	IsFirst  bool          // the page begins with its table and its sentences
+	Proof    []int         // invocation indices of its operations
+	Drawing  template.HTML // diagram of its dependency cycle
+	Lanes    template.HTML
+	Copies   template.HTML
+	Graph    template.HTML
+	Caption  string   // caption of the graph
+	CoreFile string   // see counterexampleFile
+	Log      []string // the lines of its story that quote a log
+	LogLink  string   // the link to it in the logs
+	Logged   []string // see addLogExcerpts
 }
 
 // A checkerPicture is an HTML page that a checker drew.
@@ -125,6 +124,8 @@ func (p *runPage) isLive() bool { return p.Playback != nil && p.Playback.Live }
 
 func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	res := a.res
+	evidence.AddTables(res, a.ops) // earlier releases stored none
+
 	p := &runPage{
 		Res:     res,
 		Verdict: res.Word(),
@@ -132,7 +133,6 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 		Started: "an unknown time",
 		Stats:   outcomeCounts(res.Stats),
 		Store:   storeOptions(res.Plan),
-		Lead:    firstViolationSentences(res),
 	}
 
 	p.Headline, p.Reasons = headline(res)
@@ -175,7 +175,7 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	if p.Steps != nil && p.Proof == nil { // a violation has pictures of its own
 		p.StepsGraph = a.drawSiblings()
 	}
-	p.Ops, p.OpsCut = a.opRows(p.Proof)
+	p.Ops, p.OpsCut = a.opRows()
 	linked := make(map[int]bool, len(p.Ops))
 	for _, row := range p.Ops {
 		linked[row.Index] = true
@@ -185,7 +185,7 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	for _, ph := range res.Phases {
 		p.Phases = append(p.Phases, phaseRow{
 			string(ph.Phase), formatSpan(ph.Start, ph.End),
-			formatDuration(ph.End - ph.Start),
+			story.Duration(ph.End - ph.Start),
 		})
 	}
 
@@ -316,7 +316,7 @@ func (a *analysis) findingViews() []findingView {
 					Proof:   a.evidenceInvocations(*an),
 					Lanes:   a.drawLaneDiagram(*an),
 					Copies:  a.drawCopies(*an),
-					Active:  activeFaults(a.res, an),
+					IsFirst: an == firstViolation(a.res),
 					Drawing: drawCycle(an.Cycle),
 				}
 
@@ -326,7 +326,7 @@ func (a *analysis) findingViews() []findingView {
 					av.Graph, av.Caption = a.drawCausalGraph(*an)
 				}
 				if number := numbers[an]; number > 0 {
-					av.Core = a.newCounterexampleView(*an, number)
+					av.CoreFile = counterexampleFile(number)
 				}
 				gv.Examples = append(gv.Examples, av)
 			}

@@ -2,31 +2,15 @@ package report
 
 import (
 	"encoding/json"
-	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/history/batch"
 )
-
-// proofOf returns the rows of a run's proof as text.
-func proofOf(res harness.Result, h []harness.Op) (rows []string) {
-	for _, r := range newAnalysis(res, batch.Of(h)).newProofView().Rows {
-		row := fmt.Sprint(r.Fault, " ", r.What, " ", r.Key, " ", r.Node)
-		if r.IsLost {
-			row += " lost"
-		}
-		rows = append(rows, strings.Join(strings.Fields(row), " "))
-	}
-	return rows
-}
 
 func TestFailingPageBeginsWithItsProof(t *testing.T) {
 	f := newFixture()
@@ -39,7 +23,7 @@ func TestFailingPageBeginsWithItsProof(t *testing.T) {
 	header, _, _ := strings.Cut(beforePlots, "</header>")
 	rest := header
 	for _, want := range []string{
-		"An acknowledged write was lost", `id="proof"`, `href="#fault-f1"`, "add eggs", ">lost</b>", res.Plan.Repeat,
+		"An acknowledged write was lost", `id="proof"`, `href="#fault-f1"`, "add eggs", "final read", res.Plan.Repeat,
 	} {
 		var found bool
 		if _, rest, found = strings.Cut(rest, want); !found {
@@ -47,29 +31,11 @@ func TestFailingPageBeginsWithItsProof(t *testing.T) {
 		}
 	}
 
-	if got := regexp.MustCompile(`#fault-f[234]`).FindString(header); got != "" {
-		t.Errorf("the proof names %s, want only the anomaly's own fault", got)
+	if got := regexp.MustCompile(`#fault-f[34]`).FindString(header); got != "" {
+		t.Errorf("the proof names %s, want no fault that came after the write was missed", got)
 	}
 	if !strings.Contains(body, `<i class="mark lost">`) || !strings.Contains(body, "stroke:var(--lost)") {
 		t.Error("the timeline does not mark the lost write")
-	}
-}
-
-func TestProofKeepsItsEndsAndTheLostWrite(t *testing.T) {
-	f := newFixture()
-	res := f.result()
-	lost := &res.Findings[1].Anomalies[0]
-	lost.Ops = append(lost.Ops, 0) // the lost write is now in the middle
-
-	got := proofOf(res, f.lines)
-	want := []string{"final read cart:17 n1 n2", "final read cart:17 n3"}
-	if len(got) != proofRowsMax || !slices.Equal(got[len(got)-2:], want) {
-		t.Errorf("got %q, want %d rows that end with %q", got, proofRowsMax, want)
-	}
-
-	marked := slices.DeleteFunc(got, func(row string) bool { return !strings.HasSuffix(row, " lost") })
-	if diff := cmp.Diff([]string{"add eggs cart:17 n1 lost"}, marked); diff != "" {
-		t.Errorf("lost writes (-want +got):\n%s", diff)
 	}
 }
 
@@ -90,11 +56,11 @@ func TestProofShowsTheRequestsOfProbes(t *testing.T) {
 	res := harness.Result{Verdict: harness.Invalid, Findings: []harness.Finding{{
 		Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "unwritable-key", Ops: []int{1}}},
 	}}}
-	if diff := cmp.Diff([]string{"put v9 u103 n2"}, proofOf(res, h)); diff != "" {
-		t.Errorf("proof (-want +got):\n%s", diff)
-	}
-	if _, html := writeReport(t, res, h); !strings.Contains(html, `id="op-0"`) {
-		t.Error("the list of operations lacks the probe")
+	_, html := writeReport(t, res, h)
+	for _, want := range []string{"<td>n2</td><td>put v9, key u103</td><td>failed: bad block</td>", `id="op-0"`} {
+		if !strings.Contains(html, want) {
+			t.Errorf("the page lacks %q", want)
+		}
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/dev/batchtest"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/verdict/evidence"
 )
 
 var keep = flag.String("keep", "", "folder to leave the fixture's report in, for looking at it")
@@ -219,10 +220,9 @@ func TestExplanationAppearsOnce(t *testing.T) {
 		}},
 	}, nil)
 
-	for part := range strings.SplitSeq(html, "</header>") {
-		if n := strings.Count(part, story); n != 1 {
-			t.Errorf("got the story %d times, want it once", n)
-		}
+	header, _, _ := strings.Cut(html, "</header>")
+	if !strings.Contains(header, story) || strings.Count(html, story) != 1 {
+		t.Errorf("got the story %d times, want it once, in the header", strings.Count(html, story))
 	}
 	if !strings.Contains(html, "<span>lost-writes: 1 lost-write in 2 writes</span>") {
 		t.Error("the headline lacks what was found")
@@ -245,6 +245,7 @@ func TestFindingsPrecedeTheTimelineAndAreGrouped(t *testing.T) {
 		Anomalies: []harness.Anomaly{stale("a", "f3"), stale("b")},
 	}}
 
+	evidence.AddTables(res, f.lines)
 	var text strings.Builder
 	if err := WriteText(&text, res); err != nil {
 		t.Fatal(err)
@@ -254,14 +255,12 @@ func TestFindingsPrecedeTheTimelineAndAreGrouped(t *testing.T) {
 	for got, wants := range map[string][]string{
 		text.String(): {
 			"faults:", "session guarantees: 7 stale reads in 9 gets",
-			"7 stale reads (stale-read), for example:", "Details of a.",
-			"time: f3 (partition one-way, n2 ⇸ n1 n3)",
-			"A read of b was stale.\n     faults at that time: none",
+			"7 stale reads (stale-read), for example:", "A read of a was stale.",
+			"f3 ", "a partition cut the links from n2 to n1, n3", "Details of a.", "A read of b was stale.",
 		},
 		html: {
-			`id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
-			"time: f3 (partition one-way", `<details class="example">`,
-			"time: none", "5 more of this kind", `id="timeline"`,
+			`href="#fault-f3"`, "Details of a.", `id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
+			`<details class="example">`, "Details of b.", "5 more of this kind", `id="timeline"`,
 		},
 	} {
 		for _, want := range wants {

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 )
 
 // A faultRow is a line of the fault table with its evidence.
@@ -88,7 +89,7 @@ func (a *analysis) faultRows() []faultRow {
 				continue
 			}
 			row.Failing = append(row.Failing,
-				fmt.Sprintf("%s, at %s: %s: %s", p.When, formatInstant(p.Time), p.What, formatProbe(p)))
+				fmt.Sprintf("%s, at %s: %s: %s", p.When, story.Time(p.Time), p.What, formatProbe(p)))
 		}
 		out = append(out, row)
 	}
@@ -135,7 +136,6 @@ func (a *analysis) newFinalStateMatrix() *finalStateMatrix {
 
 	for lines := range a.history.Select(isFinalRead).Batches() {
 		reads := slices.DeleteFunc(a.callsOf(lines), func(c call) bool { return !isFinalRead(c.inv) })
-		a.finalReadCount += len(reads)
 		m.add(reads)
 	}
 	return m
@@ -200,7 +200,7 @@ func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]c
 			continue
 		}
 
-		id := cmp.Or(c.done.State, formatResponse(*c.done))
+		id := cmp.Or(c.done.State, evidence.FormatResponse(*c.done))
 		if _, ok := letters[id]; !ok {
 			letters[id] = len(letters)
 		}
@@ -208,7 +208,7 @@ func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]c
 		i := letters[id]
 		row.Cells = append(row.Cells, matrixCell{
 			Letter: string(rune('A' + i%26)), Class: fmt.Sprintf("s%d", i%4),
-			Tip: fmt.Sprintf("%s: %s", n, formatResponse(*c.done)),
+			Tip: fmt.Sprintf("%s: %s", n, evidence.FormatResponse(*c.done)),
 		})
 	}
 	return row, differs || len(letters) > 1
@@ -229,7 +229,7 @@ type opRow struct {
 
 // opRows lists the operations that are evidence of anomalies and, as far as there is room, the
 // others on the same keys.
-func (a *analysis) opRows(first *proofView) (rows []opRow, cut bool) {
+func (a *analysis) opRows() (rows []opRow, cut bool) {
 	proof, keys := make(map[int]bool), make(map[string]bool)
 	for _, f := range a.res.Findings {
 		for i, an := range f.Anomalies {
@@ -237,19 +237,10 @@ func (a *analysis) opRows(first *proofView) (rows []opRow, cut bool) {
 				break
 			}
 			keys[an.Key] = true
-			for _, op := range an.Ops {
+			for _, op := range slices.Concat(an.Ops, tableInvocations(an)) {
 				if c := a.callByLine[op]; c != nil {
 					proof[c.inv.Index] = true
 				}
-			}
-		}
-	}
-
-	// The proof links to its rows, which may come from a core.
-	if first != nil {
-		for _, row := range first.Rows {
-			if row.Fault == "" {
-				proof[row.Index] = true
 			}
 		}
 	}
@@ -283,20 +274,15 @@ func (a *analysis) opRows(first *proofView) (rows []opRow, cut bool) {
 }
 
 func opRowOf(c call, proof bool) opRow {
-	if request, ok := nodestate.ProbeRequestOf(c.inv); ok {
-		sent := *c.inv
-		sent.F, sent.Action, sent.Key, sent.Args = sent.Action, "", request.Key, request.Args
-		c.inv = &sent
-	}
-
+	c.inv = new(evidence.Request(*c.inv))
 	row := opRow{
 		Index:   c.inv.Index,
 		Done:    c.done.Index,
-		Time:    formatInstant(c.inv.Time),
-		Took:    formatDuration(c.latency()),
+		Time:    story.Time(c.inv.Time),
+		Took:    story.Duration(c.latency()),
 		Process: fmt.Sprint(c.inv.Process),
-		What:    opLabel(*c.inv),
-		Key:     keysLabel(*c.inv),
+		What:    story.Title(*c.inv),
+		Key:     evidence.KeysLabel(*c.inv),
 		Node:    c.inv.Node,
 		Kind:    c.outcome(),
 		Saw:     c.done.Error,
@@ -308,9 +294,6 @@ func opRowOf(c call, proof bool) opRow {
 		row.Process = "final"
 	}
 
-	if isFinalRead(c.inv) && c.inv.Action == "" {
-		row.What = "final read"
-	}
 	if c.done.Index == 0 {
 		row.Done = c.inv.Index // it never completed
 	}
@@ -318,7 +301,7 @@ func opRowOf(c call, proof bool) opRow {
 		row.Sent = valueText(c.inv.Value)
 	}
 	if c.outcome() == harness.OK && (!c.inv.IsWrite() || len(c.done.Siblings) > 0) {
-		row.Saw = formatResponse(*c.done)
+		row.Saw = evidence.FormatResponse(*c.done)
 	}
 
 	var parts []string

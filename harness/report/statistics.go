@@ -8,6 +8,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 )
 
 type outcomeCounts struct{ OK, Fail, Info int }
@@ -154,7 +155,7 @@ func (a *analysis) formatRecoveryTime(w faultWindow) string {
 	if best < 0 {
 		return "–"
 	}
-	return formatDuration(best)
+	return story.Duration(best)
 }
 
 // A siblingHistogramBar is a bar of the histogram of siblings per read.

@@ -10,6 +10,8 @@ import (
 
 	"cartwheel/harness/finding/anomalykind"
 	"cartwheel/harness/finding/label"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -57,10 +59,12 @@ func parseTemplate(files fs.FS, name string) (*template.Template, error) {
 	t, err := template.New(name).Funcs(template.FuncMap{
 		"style":     func() template.CSS { return template.CSS(style) },
 		"script":    func() template.JS { return template.JS(script) },
-		"short":     formatDuration,
-		"instant":   formatInstant,
+		"short":     story.Duration,
+		"instant":   story.Time,
 		"thousands": GroupDigits,
 		"join":      strings.Join,
+		"caption":   evidence.Caption,
+		"cells":     evidence.Cells,
 		"clip":      plaintext.Truncate,
 		"word":      classLabel,
 		"backend":   describeBackend,

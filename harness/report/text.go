@@ -17,14 +17,16 @@ import (
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
-// WriteText prints the result of a run in plain lines: the verdict, the faults, the findings, and
-// the path of the page. The verdict is coloured if w is a terminal.
+// WriteText prints the whole result of a run in plain lines: the verdict, the faults, the findings,
+// and the path of the page. The verdict is coloured if w is a terminal. [NewScreen] is the short
+// form.
 func WriteText(w io.Writer, res harness.Result) error {
-	t := &textWriter{w: bufio.NewWriter(w), colour: isTerminal(w)}
-	t.writeVerdict(res)
+	t := &textWriter{w: bufio.NewWriter(w)}
+	t.writeVerdict(res, colourVerdict(w, strings.ToUpper(res.Word()), verdictClass(res, res.Verdict)))
 	t.writeFaults(injectedAndPlannedFaults(res))
 	for _, f := range res.Findings {
 		t.writeFinding(res, f)
@@ -117,10 +119,7 @@ func unscheduledKinds(p harness.Plan) (kinds []string) {
 }
 
 // A textWriter writes lines; bufio keeps the first error until the flush.
-type textWriter struct {
-	w      *bufio.Writer
-	colour bool
-}
+type textWriter struct{ w *bufio.Writer }
 
 // line writes one line, whatever characters the arguments contain.
 func (t *textWriter) line(format string, args ...any) {
@@ -147,26 +146,9 @@ func escapedReasons(res harness.Result) (first string, more []string) {
 	return all[0], all[1:]
 }
 
-// formatVerdict shows a verdict in capitals, in its colour on a terminal.
-func (t *textWriter) formatVerdict(res harness.Result) string {
-	s := strings.ToUpper(res.Word())
-	if !t.colour {
-		return s
-	}
-	colour := map[string]string{
-		"valid": "32", "found": "32", "invalid": "31",
-		"unknown": "33",
-	}[verdictClass(res, res.Verdict)]
-	return "\x1b[1;" + colour + "m" + s + "\x1b[0m"
-}
-
-func (t *textWriter) writeVerdict(res harness.Result) {
+func (t *textWriter) writeVerdict(res harness.Result, verdict string) {
 	first, more := escapedReasons(res)
-	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.formatVerdict(res), first)
-	for _, s := range firstViolationSentences(res) {
-		t.line("  %s", s)
-	}
-
+	_, _ = fmt.Fprintf(t.w, "%s: %s\n", verdict, first)
 	for _, r := range more {
 		_, _ = fmt.Fprintf(t.w, "  %s\n", r)
 	}
@@ -220,20 +202,15 @@ func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 			}
 
 			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, anomalykind.Singular(g.kind)))
-			explanation := an.Story
 			if i > 0 {
-				explanation = explanation[:min(1, len(explanation))]
+				t.line("     %s", label.Statement(*an))
+				continue
 			}
 
-			for _, s := range explanation {
-				t.line("     %s", s)
+			for _, line := range evidence.Explain(*an) {
+				t.line("     %s", line)
 			}
-			if active := activeFaults(res, an); active != "" {
-				t.line("     faults at that time: %s", active)
-			}
-			if i == 0 {
-				t.writeEvidence(res, an, numbers[an])
-			}
+			t.writeEvidence(res, an, numbers[an])
 		}
 	}
 }

@@ -228,7 +228,7 @@ func concatAndRenumber(lines ...[]harness.Op) []harness.Op {
 // announceViolation tells the user of a violation while the run goes on. The run's folder keeps the
 // proof even if the run is interrupted.
 func (r *loadPhase) announceViolation(a harness.Anomaly) {
-	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.ExplanationStart(a), " "), r.recording.Dir)
+	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, label.Statement(a), r.recording.Dir)
 	r.progress.addUndroppableNote(func(p *Progress) { p.Note, p.Violation = note, &a })
 }
 

@@ -2,7 +2,6 @@ package verdict
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"cartwheel/harness"
@@ -31,7 +30,7 @@ func (s *Announced) Add(f harness.Finding, certain []harness.Anomaly) {
 		counts[a.Kind] = f.Counts[a.Kind]
 	}
 	if len(counts) < len(f.Counts) { // the summary includes mere suspicions
-		f.Summary = strings.Join(label.ExplanationStart(certain[0]), " ")
+		f.Summary = label.Statement(certain[0])
 	}
 
 	f.Anomalies, f.Counts = certain, counts

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/verdict/answers"
+	"cartwheel/harness/verdict/evidence"
 )
 
 // An Assessment has the facts about a run. [Assessment.Decide] derives the verdict from them, and
@@ -112,6 +113,7 @@ func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.Histor
 	for i := range findings {
 		cause.AttributeToOtherKeys(&findings[i], h)
 	}
+	evidence.AddTables(all, h.Excerpt(all.Findings...))
 }
 
 // WithHistorySummary adds to a result what needs no checker.

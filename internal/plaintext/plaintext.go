@@ -23,6 +23,25 @@ func Truncate(s string, n int) string {
 	return string([]rune(s)[:n-1]) + "…"
 }
 
+// Wrap breaks a line at its spaces into lines of at most width runes. Those after the first begin
+// with indent. A longer word, such as a path, stays whole.
+func Wrap(line string, width int, indent string) (lines []string) {
+	text := strings.TrimLeft(line, " ")
+	current := line[:len(line)-len(text)]
+	for i, word := range strings.Split(text, " ") {
+		switch {
+		case i == 0:
+			current += word
+		case utf8.RuneCountInString(current+" "+word) > width && word == "": // no line begins with a space
+		case utf8.RuneCountInString(current+" "+word) > width:
+			lines, current = append(lines, current), indent+word
+		default:
+			current += " " + word
+		}
+	}
+	return append(lines, current)
+}
+
 // EscapeMultiline escapes s, but keeps its line breaks and tabs.
 func EscapeMultiline(s string) string {
 	var b strings.Builder

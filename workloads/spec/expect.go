@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/report"
+	"cartwheel/harness/verdict/evidence"
 )
 
 // ExpectValid fails the spec unless the run is valid.
@@ -92,20 +93,12 @@ func causeOf(res harness.Result) string {
 	return cmp.Or(lead.Invariant, lead.Kind)
 }
 
-// storyLinesMax limits the explanation of a failure. The report has the rest.
-const storyLinesMax = 3
-
 // Describe returns the verdict, its explanation, the path of the report and the command that
 // repeats the run, for the message of an assertion.
 func Describe(res harness.Result) string {
 	lines := slices.Clone(res.Reasons)
 	if lead := leadingAnomaly(res); len(lead.Story) > 0 && len(lines) > 0 {
-		lines = append(lines[:1], lead.Story[:min(len(lead.Story), storyLinesMax)]...)
-		for _, f := range res.Plan.Schedule {
-			if slices.Contains(lead.Faults, f.ID) {
-				lines = append(lines, "fault at that time: "+report.DescribeFault(f))
-			}
-		}
+		lines = append(lines[:1], evidence.Explain(lead)...)
 	}
 
 	if res.Dir != "" {

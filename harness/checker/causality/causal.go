@@ -233,7 +233,7 @@ func (m missedDependency) explain(x *index.Index) harness.Anomaly {
 		Key:     k.Name,
 		Element: story.Element(put),
 		Ops:     []int{put.Index, learnt.Index, get.Index, k.Lines[a.Done].Index},
-		Story: append([]string{
+		Story: []string{
 			fmt.Sprintf(
 				"%s of key %s misses its causal dependency %s: process %d had seen that write "+
 					"at %s (op %d), and its later operations have reached process %d.",
@@ -245,7 +245,6 @@ func (m missedDependency) explain(x *index.Index) harness.Anomaly {
 				learnt.Index,
 				get.Process,
 			),
-			k.DescribeAnswer(a) + ".",
-		}, x.FaultsDuring(put.Time, k.Lines[a.Done].Time)...),
+		},
 	}
 }

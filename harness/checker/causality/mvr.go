@@ -188,9 +188,6 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 				story.Op(a),
 				story.Op(b),
 			),
-			k.DescribeAnswer(
-				&k.Answers[con.a.answer],
-			) + ".", k.DescribeAnswer(&k.Answers[con.b.answer]) + ".",
 		}
 		return out
 	}
@@ -206,11 +203,5 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 		story.Op(b),
 		story.Time(b.Time),
 	)}
-
-	for _, o := range []orderedOp{con.a, con.b} {
-		if o.answer != index.None {
-			out.Story = append(out.Story, k.DescribeAnswer(&k.Answers[o.answer])+".")
-		}
-	}
 	return out
 }

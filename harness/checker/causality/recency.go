@@ -223,7 +223,6 @@ func explainStale(k *index.Key, x *index.Index, s staleRead) harness.Anomaly {
 			story.Op(put),
 			s.age.Seconds(),
 		),
-		k.DescribeAnswer(a) + ".",
 	}
 	if len(s.missing) > 1 {
 		out.Story[0] += fmt.Sprintf(" It lacks %d acknowledged writes in all.", len(s.missing))
@@ -235,7 +234,6 @@ func explainStale(k *index.Key, x *index.Index, s staleRead) harness.Anomaly {
 	if t := story.Replies(done.Meta); t != "" {
 		out.Story = append(out.Story, fmt.Sprintf("Replicas that the get asked: %s.", t))
 	}
-	out.Story = append(out.Story, x.FaultsDuring(put.Time, done.Time)...)
 	return out
 }
 

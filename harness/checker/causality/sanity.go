@@ -139,7 +139,7 @@ func explainInvalidSibling(k *index.Key, a *index.Answer, n int, s int32, why st
 	if s != index.None {
 		out.Ops = append(out.Ops, k.Lines[k.Writes[s].Inv].Index)
 	}
-	out.Story = []string{fmt.Sprintf(why, append([]any{value}, args...)...), k.DescribeAnswer(a) + "."}
+	out.Story = []string{fmt.Sprintf(why, append([]any{value}, args...)...)}
 	return out
 }
 
@@ -185,9 +185,6 @@ func checkSupersededSiblings(k *index.Key, c *finding.Collector, a *index.Answer
 // s.
 func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anomaly {
 	old, next := k.Lines[k.Writes[s].Inv], k.Lines[k.Writes[t].Inv]
-	steps := []string{
-		fmt.Sprintf("An answer shows %s beside %s, which supersedes it.", story.Op(old), story.Op(next)),
-	}
 	ops := []int{old.Index, next.Index, k.Lines[a.Inv].Index, k.Lines[a.Done].Index}
 	for at := t; at != s; {
 		w := &k.Writes[at]
@@ -196,19 +193,13 @@ func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anom
 		n := slices.IndexFunc(seen, func(u int32) bool {
 			return u == s || u >= 0 && u < at && k.Writes[u].Supersedes(&k.Writes[s])
 		})
-		steps = append(steps, fmt.Sprintf(
-			"%s carried the context of %s, which showed %s.",
-			story.Subject(
-				k.Lines[w.Inv],
-			),
-			story.Op(k.Lines[from.Inv]),
-			story.Siblings(k.Lines[from.Done].Siblings),
-		))
 		ops = append(ops, k.Lines[w.Inv].Index, k.Lines[from.Done].Index)
 		at = seen[n]
 	}
-	return harness.Anomaly{Key: k.Name, Element: story.Element(old), Ops: ops, Story: append(steps,
-		k.DescribeAnswer(a)+".")}
+	return harness.Anomaly{Key: k.Name, Element: story.Element(old), Ops: ops, Story: []string{
+		fmt.Sprintf("%s shows %s beside %s, which supersedes it.",
+			story.Subject(k.Lines[a.Inv]), story.Op(old), story.Op(next)),
+	}}
 }
 
 // checkPutInOwnResponse reports an acknowledged put that its own response neither contains nor
@@ -274,7 +265,6 @@ func checkEqualContextSiblings(k *index.Key, c *finding.Collector, first map[int
 					"Two answers about key %s carry the same context, but show different siblings.",
 					k.Name,
 				),
-				k.DescribeAnswer(b) + ".", k.DescribeAnswer(a) + ".",
 			},
 		}
 	})

@@ -169,7 +169,6 @@ func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) h
 				story.Op(put),
 				story.Op(get),
 			),
-			k.DescribeAnswer(seen)+".",
 		)
 	default:
 		dependent := k.Lines[k.Writes[v.dependentWrite].Inv]
@@ -183,7 +182,5 @@ func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) h
 			story.Subject(get), story.Op(dependent), story.Op(put), dependent.Process, what))
 	}
 
-	out.Story = append(out.Story, k.DescribeAnswer(a)+".")
-	out.Story = append(out.Story, x.FaultsDuring(put.Time, k.Lines[a.Done].Time)...)
 	return out
 }

@@ -78,7 +78,6 @@ func explainTooManySiblings(k *index.Key, a *index.Answer, shown, bound int) har
 			shown,
 			bound,
 		),
-		k.DescribeAnswer(a) + ".",
 	}
 
 	explained := make(map[int32]bool)

@@ -46,6 +46,9 @@ func describeEffect(f harness.Fault) string {
 		return nodesWasOrWere(f.Nodes) + " killed"
 	case f.Does(harness.FreezesNodes):
 		return nodesWasOrWere(f.Nodes) + " paused"
+	case f.Skew != nil && f.Skew.Offset != 0 && f.Skew.Drift == 0 && f.Skew.Strobe == 0:
+		way := map[bool]string{true: "ahead", false: "back"}[f.Skew.Offset > 0]
+		return fmt.Sprintf("the clock of %s was set %s by %v", story.Nodes(f.Nodes), way, f.Skew.Offset.Abs())
 	case f.Disk != nil && f.Disk.Fails() && !f.Disk.Stays:
 		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}

@@ -7,7 +7,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
-	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
 	"cartwheel/internal/plaintext"
 )
@@ -114,7 +113,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 		addSentence("The log has no stack trace for this failure, so its name matches every such crash.")
 	}
 	if e.Type == Exit {
-		addSentence("%sif it exits by design, name the line that announces this with --crash-exit.", label.NotePrefix)
+		addSentence("Note: if it exits by design, name the line that announces this with --crash-exit.")
 	}
 
 	text := e.Text

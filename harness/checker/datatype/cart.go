@@ -283,16 +283,7 @@ func (c *cartHistory) explainLost(e string, add int) harness.Anomaly {
 		}
 		from := c.Answers[next.From]
 		a.Ops = append(a.Ops, c.Lines[next.Inv].Index, c.Lines[from.Done].Index)
-		a.Story = append(
-			a.Story,
-			fmt.Sprintf(
-				"%s supersedes it without %s: it carried the context of %s, which showed %s.",
-				story.Subject(c.Lines[next.Inv]),
-				e,
-				story.Op(c.Lines[from.Inv]),
-				story.Siblings(c.Lines[from.Done].Siblings),
-			),
-		)
+		a.Story = append(a.Story, story.Subject(c.Lines[next.Inv])+" supersedes it without "+e+".")
 		break
 	}
 	return a
@@ -316,8 +307,6 @@ func (c *cartHistory) explainPhantom(e string) harness.Anomaly {
 	for _, r := range c.finalReplicaReads {
 		if slices.Contains(unionOfLiveItems(c.Lines[r.Done].Siblings), e) {
 			a.Ops = append(a.Ops, c.Lines[r.Done].Index)
-			a.Story = append(a.Story, fmt.Sprintf("%s holds %s (op %d).",
-				r.Node, story.Siblings(c.Lines[r.Done].Siblings), c.Lines[r.Inv].Index))
 		}
 	}
 	return a

@@ -315,42 +315,26 @@ func (c *collection) explainStale(r collectionRead, e string, a calls.Call, know
 		Element: e,
 		Ops:     []int{a.Inv.Index, r.Inv.Index, r.Done.Index},
 		Story: []string{
-			fmt.Sprintf("%s%s was acknowledged or shown at %s.",
-				story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(known)),
-			fmt.Sprintf("%s, called at %s, lacks it, and later reads show it again.",
-				story.Subject(*r.Inv), story.Time(r.Inv.Time)),
+			fmt.Sprintf("%s%s was acknowledged or shown at %s, but the later %s lacks it. Later reads show it again.",
+				story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(known), story.Op(*r.Inv)),
 		},
 	}
 }
 
 func (c *collection) explainLost(e string, a calls.Call, present, absent, lacking int) harness.Anomaly {
 	an := harness.Anomaly{Key: c.key, Element: e, Ops: []int{a.Inv.Index}}
+	known := "had no answer, but was shown"
 	if a.Done.Kind == harness.OK {
-		an.Ops = append(an.Ops, a.Done.Index)
-		an.Story = append(an.Story, fmt.Sprintf("%s%s was acknowledged at %s.",
-			story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(a.AckedAt())))
-	} else {
-		an.Story = append(an.Story,
-			fmt.Sprintf("%s%s had no answer, but it was shown.", story.Subject(*a.Inv), story.With(" to key ", c.key)))
+		an.Ops, known = append(an.Ops, a.Done.Index), "was acknowledged at "+story.Time(a.AckedAt())
 	}
-
 	if present >= 0 {
-		r := c.reads[present]
-		an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
-		an.Story = append(an.Story,
-			fmt.Sprintf("%s, called at %s, was the last to show it.", story.Subject(*r.Inv), story.Time(r.Inv.Time)))
+		an.Ops = append(an.Ops, c.reads[present].Inv.Index, c.reads[present].Done.Index)
 	}
 
 	r := c.reads[absent]
 	an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
-	an.Story = append(
-		an.Story,
-		fmt.Sprintf(
-			"%s, called at %s, lacks it, as do %d reads in all that began after it was known; none later shows it.",
-			story.Subject(*r.Inv),
-			story.Time(r.Inv.Time),
-			lacking,
-		),
-	)
+	an.Story = []string{fmt.Sprintf("%s%s %s. It is missing from %s, up to %s, and no read after that shows it.",
+		story.Subject(*a.Inv), story.With(" to key ", c.key), known,
+		story.Count(lacking, "later read", "later reads"), story.Op(*r.Inv))}
 	return an
 }

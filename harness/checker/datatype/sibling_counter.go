@@ -238,7 +238,6 @@ func (n *siblingCounter) explainRead(x *index.Index, a *index.Answer, v int, b c
 		n.appendMissingIncrements(&out, a.Covered,
 			func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
 	}
-	out.Story = append(out.Story, x.FaultsDuring(inv.Time, done.Time)...)
 	return out
 }
 

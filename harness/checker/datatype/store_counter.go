@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
@@ -130,14 +129,6 @@ func (t *storeCounterHistory) explain(key string, r storeCounterRead, b counterB
 	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{r.Inv.Index, r.Done.Index}}
 	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.", story.Subject(*r.Inv),
 		story.With(" of counter ", key), story.Time(r.Inv.Time), r.count, story.Time(r.Done.Time), b)}
-	explain := func(last int, what string, at func(increment) time.Duration) {
-		if last != index.None {
-			inv := t.invocations[last]
-			out.Ops = append(out.Ops, inv.Index)
-			out.Story = append(out.Story, fmt.Sprintf("The last %s before was %s, at %s.",
-				what, story.Op(*inv), story.Time(at(t.increments[last]))))
-		}
-	}
 
 	acked, called := index.None, index.None
 	for i, inc := range t.increments {
@@ -149,10 +140,12 @@ func (t *storeCounterHistory) explain(key string, r storeCounterRead, b counterB
 		}
 	}
 
+	last := acked // the last increment before the read
 	if r.count < b.least || r.count > b.most {
-		explain(called, "attempted", func(i increment) time.Duration { return i.invokedAt })
-	} else {
-		explain(acked, "acknowledged", func(i increment) time.Duration { return i.ackedAt })
+		last = called
+	}
+	if last != index.None {
+		out.Ops = append(out.Ops, t.invocations[last].Index)
 	}
 	return out
 }

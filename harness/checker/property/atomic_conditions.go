@@ -172,12 +172,7 @@ func (k *keyHistory) explainNonAtomicCondition(winners []*operation) harness.Ano
 		len(winners), k.name, condition)}}
 
 	for _, w := range winners[:2] {
-		proof, effect := k.evidenceOfEffect(w), "was acknowledged"
-		if proof != w {
-			effect = "was shown by " + story.Op(*proof.inv)
-		}
-		a.Ops = append(a.Ops, lineIndices(slices.Compact([]*operation{w, proof})...)...)
-		a.Story = append(a.Story, fmt.Sprintf("%s %s at %s.", story.Subject(*w.inv), effect, story.Time(proof.end)))
+		a.Ops = append(a.Ops, lineIndices(slices.Compact([]*operation{w, k.evidenceOfEffect(w)})...)...)
 	}
 	return a
 }

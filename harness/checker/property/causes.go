@@ -13,12 +13,12 @@ import (
 	"cartwheel/harness/history/timeline"
 )
 
-// shownFaultsMax is how many faults an explanation describes.
+// shownFaultsMax is how many faults an anomaly names.
 const shownFaultsMax = 3
 
-// addLossTimeline extends the explanation of the missing write w: when a read last showed w, when a
-// read first missed w, and which faults came before that miss. If only some nodes lack w at the
-// end, only the reads through those nodes count.
+// addLossTimeline extends the evidence of the missing write w by the last read that showed w, the
+// first read that missed w, and the faults before that miss. If only some nodes lack w at the end,
+// only the reads through those nodes count.
 func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
 		k.addLowCountTimeline(a, faults, f.MayApplyTwice)
@@ -44,20 +44,10 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 
 	loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end, Coordinator: w.inv.Node}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
-	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
 		loss.LastSeenAt, a.Ops = seen.inv.Time, append(a.Ops, lineIndices(seen)...)
-		text = fmt.Sprintf("The %s was last seen by %s, and then missed by %s.",
-			w.inv.F, describeReadTime(seen), describeReadTime(missed))
 	}
 	a.Ops = append(a.Ops, lineIndices(missed)...)
-
-	// A probable cause ends the story so far, and belongs among the sentences that reports lead with.
-	if last := len(a.Story) - 1; a.Cause != "" {
-		a.Story = slices.Concat(a.Story[:1], []string{a.Story[last], text}, a.Story[1:last])
-	} else {
-		a.Story = slices.Insert(a.Story, 1, text)
-	}
 	loss.AttributeToFaults(a, faults)
 }
 
@@ -110,11 +100,7 @@ func PrependMissedWriteExplanation(a *harness.Anomaly, h []harness.Op) {
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
 }
 
-func nameRead(r *operation) string {
-	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1)
-}
-
-func describeReadTime(r *operation) string { return nameRead(r) + " at " + story.Time(r.end) }
+func describeReadTime(r *operation) string { return story.Op(*r.inv) + " at " + story.Time(r.end) }
 
 // addLowCountTimeline is addLossTimeline for a counter, whose reads do not show which add is
 // missing.
@@ -144,7 +130,6 @@ func (k *keyHistory) addLowCountTimeline(a *harness.Anomaly, faults []timeline.W
 		a.Faults = []string{}
 		if w.From <= short.end && w.To >= k.acked[0].inv.Time {
 			a.Faults = []string{w.Fault.ID}
-			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID, cause.DescribeFault(w))
 			break
 		}
 	}

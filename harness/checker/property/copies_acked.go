@@ -152,7 +152,6 @@ func (q quorumEvidence) explain(k *sampledKey, w *operation, claimed string) har
 
 	for _, held := range q.readsBefore {
 		a.Ops = append(a.Ops, lineIndices(held)...)
-		a.Story = append(a.Story, fmt.Sprintf("Before the add, %s.", k.describeCopy(held)))
 	}
 	return a
 }

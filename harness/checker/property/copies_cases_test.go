@@ -237,7 +237,7 @@ func TestReplicasFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
 	terms := addClaims(harness.Terms{Model: "lww"}, "n")
 	f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
-	const want = "came back: n1 held a at +0.300 s (op 2)"
+	const want = "later a value that this write had replaced"
 	if !strings.Contains(findingText(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
 		t.Errorf("got %s, want %q and that operation", findingText(f), want)
 	}
@@ -316,14 +316,13 @@ func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 	}
 }
 
-func TestForgottenWriteNamesTheLaterRestartsToo(t *testing.T) {
+func TestForgottenWriteNamesTheFirstRestartOfItsNode(t *testing.T) {
 	terms := addClaims(harness.Terms{Model: harness.EventuallyOne}, "owners,durable")
 	terms.Replication = harness.Replication{N: 4}
 	h := copyHistory("put:a n1=a +power:n1 -power:n1 +kill:n2 -kill:n2 +kill/one:n1 -kill/one:n1 n1=")
 
-	const want = "1 later fault may also have restarted the node, the last being kill/one."
 	f := property.ReplicasChecker(terms).Check(t.Context(), h)
-	if len(f.Anomalies) != 1 || !strings.HasSuffix(f.Anomalies[0].Story[2], want) {
-		t.Errorf("got %+v, want one anomaly with %q", f.Anomalies, want)
+	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"power"}) {
+		t.Errorf("got %+v, want one anomaly that names the power loss", f.Anomalies)
 	}
 }

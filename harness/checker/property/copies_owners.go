@@ -252,11 +252,6 @@ func (c *replicasCheck) convergenceDoubts() (doubts []string) {
 }
 
 func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd time.Duration) harness.Anomaly {
-	var held []string
-	for _, read := range p.copies {
-		held = append(held, k.describeCopy(read))
-	}
-
 	what := "had different copies"
 	if p.owners != nil {
 		what = "was not the same on its owners " + story.Nodes(p.owners)
@@ -276,7 +271,6 @@ func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd ti
 		Story: []string{
 			fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.",
 				k.name, what, formatSeconds(p.copies[0].end-loadEnd)),
-			strings.Join(held, ", ") + ".",
 			claimed + " If it is slower, raise --settle.",
 		},
 	}

@@ -128,26 +128,19 @@ func (c *replicasCheck) reportLosses() {
 func (l copyLoss) explain() harness.Anomaly {
 	k, w := l.key, l.write
 	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lineIndices(w, l.held, l.now)}
-	cause := "No fault stopped the node or touched its disk in between."
 	if l.restarts != nil {
-		f := l.restarts[0]
-		a.Faults = []string{f.ID}
-		cause = fmt.Sprintf("In between came %s (%s %s), at %s.", f.ID, f.Kind, f.Name, story.Time(f.from))
-	}
-	if n := len(l.restarts); n > 1 {
-		cause += fmt.Sprintf(" %s may also have restarted the node, the last being %s.",
-			story.Count(n-1, "later fault", "later faults"), l.restarts[n-1].ID)
+		a.Faults = []string{l.restarts[0].ID}
 	}
 
-	a.Story = []string{
-		fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.",
-			story.Subject(*w.inv), k.name, story.Time(w.end), k.describeCopy(l.held)),
-		"Then " + k.describeCopy(l.now) + ", without that write or one that replaces it.", cause,
-	}
+	a.Story = []string{fmt.Sprintf("%s held %s of key %s, and later neither that write nor one that replaces it.",
+		l.held.inv.Node, story.Op(*w.inv), k.name)}
 	if l.earlier != nil {
 		a.Ops = append(a.Ops, lineIndices(l.earlier)...)
-		a.Story[1] = fmt.Sprintf("Then %s, so a value that it had replaced came back: %s.",
-			k.describeCopy(l.now), k.describeCopy(l.earlier))
+		a.Story[0] = fmt.Sprintf("%s held %s of key %s, and later a value that this write had replaced.",
+			l.held.inv.Node, story.Op(*w.inv), k.name)
+	}
+	if l.restarts == nil {
+		a.Story = append(a.Story, "No fault stopped the node or touched its disk in between.")
 	}
 	return a
 }

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
@@ -209,17 +208,4 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 		summaryClause{finalstate.StaleReplicaKind, "of " + story.Count(keys, "key", "keys") +
 			" kept a value in a local copy that reads do not show"})
 	return f
-}
-
-// addCopiesBeforeRepair adds to an anomaly what the nodes held before the final reads could cause
-// read repair.
-func (k *keyHistory) addCopiesBeforeRepair(a *harness.Anomaly) {
-	first, _ := k.firstAndLastCopies()
-	var held []string
-	for _, c := range first {
-		held = append(held, fmt.Sprintf("%s held %s", c.inv.Node, k.describeRead(c)))
-	}
-	if len(held) > 0 {
-		a.Story = append(a.Story, "Before the final reads, "+strings.Join(held, ", ")+".")
-	}
 }

@@ -95,17 +95,6 @@ func (k *sampledKey) explainOwnerConflict(views []*operation) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(views...), Story: []string{fmt.Sprintf(
 		"At %s the nodes still named different owners of key %s, although the run changed no members.",
 		story.Time(views[0].end), k.name)}}
-	byAnswer := make(map[string][]harness.NodeID)
-	for _, v := range views {
-		answer := story.Nodes(slices.Sorted(slices.Values(v.done.Owners)))
-		byAnswer[answer] = append(byAnswer[answer], v.inv.Node)
-	}
-
-	for _, answer := range slices.Sorted(maps.Keys(byAnswer)) {
-		a.Story = append(a.Story,
-			fmt.Sprintf("According to %s, the owners are %s.", story.Nodes(byAnswer[answer]), answer))
-	}
-
 	a.Story = append(a.Story, "Note: if the nodes need longer to agree, raise --settle.")
 	return a
 }

@@ -171,23 +171,16 @@ func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong [
 func explainEarlierRunKey(wrong []harness.Op) harness.Anomaly {
 	first := wrong[0]
 	a := harness.Anomaly{Key: first.Key, Element: first.Value, Story: []string{fmt.Sprintf(
-		"The earlier run with seed %s wrote %s to key %s, and every node showed it at its end.",
+		"The earlier run with seed %s wrote %s to key %s, and every node showed it then. "+
+			"Later reads do not show it.",
 		first.Element, story.Value(first.Value), first.Key)}}
 	if first.Action == harness.Delete {
 		a.Story[0] = fmt.Sprintf("The earlier run with seed %s deleted key %s at its end, and no "+
-			"node showed it afterwards.", first.Element, first.Key)
+			"node showed it afterwards. Later reads show it again.", first.Element, first.Key)
 	}
 
 	for _, op := range wrong {
-		shown := "nothing"
-		if live := index.Live(op.Siblings); len(live) > 0 {
-			shown = story.Siblings(live)
-		} else if op.Error != "" {
-			shown = fmt.Sprintf("only the error %q, like all other nodes", op.Error)
-		}
 		a.Ops = append(a.Ops, op.Index)
-		a.Story = append(a.Story,
-			fmt.Sprintf("%s now shows %s (op %d at %s).", op.Node, shown, op.Index, story.Time(op.Time)))
 	}
 	return a
 }

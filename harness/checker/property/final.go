@@ -112,22 +112,10 @@ func (k *keyHistory) explainMissingWrite(w *operation, state finalState, fate st
 	return a
 }
 
-// explainFinalReads lists what each node shows for a key, after a first sentence.
+// explainFinalReads returns an anomaly whose evidence is what each node shows for a key.
 func (k *keyHistory) explainFinalReads(state finalState, first string) harness.Anomaly {
 	evidence := lineIndices(slices.Concat(state.Reads, state.Failed)...)
 	a := harness.Anomaly{Key: k.name, Ops: evidence, Story: []string{first}}
-	for _, equal := range state.ReadsByAnswer() {
-		a.Story = append(a.Story, fmt.Sprintf("Final reads through %s showed %s (op %d at %s).",
-			story.Nodes(state.Nodes(equal)), k.describeRead(equal[0]), equal[0].inv.Index, story.Time(equal[0].end)))
-	}
-
 	a.Story = append(a.Story, state.ExplainUnsteadyNodes()...)
-	silent := slices.DeleteFunc(state.Nodes(state.Failed), func(n harness.NodeID) bool {
-		return slices.Contains(state.Nodes(state.Reads), n)
-	})
-	if len(silent) > 0 {
-		a.Story = append(a.Story, story.Nodes(silent)+" did not answer.")
-	}
-	k.addCopiesBeforeRepair(&a)
 	return a
 }

@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -292,8 +293,13 @@ func TestLossIsExplainedWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 		byChecker[f.Checker] = f
 	}
 	lost, stale := byChecker["lasting"], byChecker["recency"]
-	if !strings.Contains(findingText(lost), "with an unknown outcome: put") {
-		t.Errorf("the story is %s, want the indeterminate put in it", findingText(lost))
+	hasIndeterminatePut := func(a harness.Anomaly) bool {
+		return slices.ContainsFunc(a.Table.Rows, func(r harness.EvidenceRow) bool {
+			return strings.HasPrefix(r.What, "put") && strings.HasPrefix(r.Result, "unknown")
+		})
+	}
+	if !slices.ContainsFunc(lost.Anomalies, hasIndeterminatePut) {
+		t.Errorf("got %+v, want a table with the indeterminate put", lost.Anomalies)
 	}
 	if keys := lost.Figures["lost"]; keys == 0 || stale.Figures["stale_final_keys"] != keys ||
 		stale.Counts["stale-read"] != int(stale.Figures["stale"]+keys) {
@@ -326,8 +332,9 @@ func TestFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 }
 
 func TestRefusedPutIfAbsentIsDescribedAsRefused(t *testing.T) {
-	story := findingText(runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0])
-	if !strings.Contains(story, "this operation is enough") || !strings.Contains(story, "the key had a value") {
-		t.Errorf("the story is %s, want one sufficient operation and the earlier value", story)
+	a := runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0].Anomalies[0]
+	text := strings.Join(evidence.Explain(a), "\n")
+	if !strings.Contains(text, "this operation is enough") || !strings.Contains(text, "refused: its condition") {
+		t.Errorf("got\n%s\nwant one sufficient operation, and that it was refused", text)
 	}
 }

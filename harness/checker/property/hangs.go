@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -207,9 +206,6 @@ func (rc *recoveryCheck) explainFailures(g hangingNode, opening string) harness.
 
 	if len(rc.faults) > 0 {
 		a.Faults = active
-	}
-	if len(active) > 0 {
-		a.Story = append(a.Story, "That began during or just after "+strings.Join(active, ", ")+".")
 	}
 	return a
 }

@@ -86,7 +86,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 			found.AddAt(kind, len(r.shown), r.done.Index, func() harness.Anomaly {
 				a := harness.Anomaly{Key: k.name, Element: value, Ops: lineIndices(r), Story: []string{
 					fmt.Sprintf("%s of key %s showed %s at %s, %s.",
-						story.Capital(nameRead(r)), k.name, story.Value(value), story.Time(r.end), why),
+						story.Subject(*r.inv), k.name, story.Value(value), story.Time(r.end), why),
 				}}
 				if w := k.byValue[value]; w != nil && k.typ != Counter {
 					a.Ops = append(a.Ops, lineIndices(w)...)

@@ -217,10 +217,8 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 		Element: w.value,
 		Ops:     lineIndices(w, r),
 		Story: []string{
-			fmt.Sprintf("%s%s was acknowledged at %s.",
-				story.Subject(*w.inv), story.With(" of key ", a.name), story.Time(w.end)),
-			fmt.Sprintf("%s, called at %s, still showed %s.",
-				story.Subject(*r.inv), story.Time(r.inv.Time), a.describeRead(r)),
+			fmt.Sprintf("%s%s was acknowledged at %s, but the later %s still showed %s.", story.Subject(*w.inv),
+				story.With(" of key ", a.name), story.Time(w.end), story.Op(*r.inv), a.describeRead(r)),
 		},
 	}
 	if a.typ == Counter {
@@ -233,8 +231,6 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 		out.Story = append(out.Story, "That is the initial value.")
 	} else if old != nil && (a.typ == Register || a.anyWinner) {
 		out.Ops = append(out.Ops, lineIndices(old)...)
-		out.Story = append(out.Story,
-			fmt.Sprintf("That is from %s, which had ended at %s.", story.Op(*old.inv), story.Time(old.end)))
 		if proof := a.lastRead[w]; proof != nil {
 			out.Ops = append(out.Ops, lineIndices(proof)...)
 			out.Story = append(out.Story,
@@ -254,7 +250,6 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 	for _, v := range faults {
 		if v.Begun <= to && from <= v.To && len(a.Faults) < shownFaultsMax {
 			a.Faults = append(a.Faults, v.Fault.ID)
-			a.Story = append(a.Story, fmt.Sprintf("In that time there was %s.", v))
 		}
 	}
 }

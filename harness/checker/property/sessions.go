@@ -190,9 +190,8 @@ func (k *keyHistory) explainSession(earlier, read *operation, floor int) harness
 		Element: earlier.value,
 		Ops:     lineIndices(earlier, read),
 		Story: []string{
-			fmt.Sprintf("Process %d on key %s: %s at %s.", read.inv.Process, k.name, before, story.Time(earlier.end)),
-			fmt.Sprintf("Its later %s, called at %s, showed %s, %s.",
-				story.Op(*read.inv), story.Time(read.inv.Time), k.describeRead(read), fault),
+			fmt.Sprintf("Process %d on key %s: %s, but its later %s showed %s, %s.",
+				read.inv.Process, k.name, before, story.Op(*read.inv), k.describeRead(read), fault),
 		},
 	}
 }

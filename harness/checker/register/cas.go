@@ -352,10 +352,6 @@ func toSearchSteps(ops []casOp) []SearchStep {
 	return steps
 }
 
-// listedOpsMax is the number of operations that an explanation lists, if the counterexample is
-// long.
-const listedOpsMax = 40
-
 // explain describes a small non-linearizable subset of the key's operations. If the values in the
 // subset are unique, it uses the zone check's explanation.
 func (k *casKeyHistory) explain(ctx context.Context) harness.Anomaly {
@@ -389,17 +385,11 @@ func (k *casKeyHistory) explain(ctx context.Context) harness.Anomaly {
 
 	a.Story = append(a.Story, fmt.Sprintf("No order of the operations%s explains what they saw; %s enough to show it.",
 		onKeyClause(k.name), enough))
-	if len(few) > listedOpsMax {
-		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", listedOpsMax))
-	}
 
-	for i, o := range few {
+	for _, o := range few {
 		a.Ops = append(a.Ops, o.inv.Index)
 		if o.done != index.None {
 			a.Ops = append(a.Ops, o.done)
-		}
-		if i >= len(few)-listedOpsMax {
-			a.Story = append(a.Story, o.describe())
 		}
 	}
 	return a

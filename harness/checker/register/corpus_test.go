@@ -97,8 +97,9 @@ func TestKnownVerdictsOfTheEtcdCorpus(t *testing.T) {
 		f := Register().Check(t.Context(), parseEtcdLog(t, name))
 		counts[f.Verdict]++
 		for _, a := range f.Anomalies {
-			if len(a.Story) < 2 || len(a.Story) > 25 {
-				t.Errorf("%s: a story of %d sentences; want 2 to 25", filepath.Base(name), len(a.Story))
+			if len(a.Story) == 0 || len(a.Ops) < 2 || len(a.Ops) > 48 { // an operation has up to two lines
+				t.Errorf("%s: got %q and %d lines of evidence; want a story and 2 to 48 lines",
+					filepath.Base(name), a.Story, len(a.Ops))
 			}
 		}
 	}

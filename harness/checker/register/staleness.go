@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
-	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/ddmin"
 )
 
@@ -138,39 +137,20 @@ func explainNotTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) har
 	out.Story = append(
 		out.Story,
 		fmt.Sprintf(
-			"No order of the writes of key %s explains these reads by showing the newest value or the one before:",
+			"No order of the writes of key %s explains these reads by showing the newest value or the one before.",
 			k.Name,
 		),
 	)
 
-	from, to := timeline.Forever, time.Duration(0)
-	name := func(n int32) string {
-		if w := part.writes[n].write; w != index.None {
-			return story.Title(k.Lines[k.Writes[w].Inv])
-		}
-		return "nothing written yet"
-	}
-
 	for _, w := range part.writes[1:] {
-		inv := k.Lines[k.Writes[w.write].Inv]
-		from, to = min(from, inv.Time), max(to, w.call)
-		out.Ops = append(out.Ops, inv.Index)
-		s := fmt.Sprintf("%s began at %s", story.Subject(inv), story.Time(w.call))
+		out.Ops = append(out.Ops, k.Lines[k.Writes[w.write].Inv].Index)
 		if d := k.Writes[w.write].Done; d != index.None && k.Times[d] == w.ret {
 			out.Ops = append(out.Ops, k.Lines[d].Index)
-			s += fmt.Sprintf(" and ended at %s.", story.Time(w.ret))
-		} else {
-			s += fmt.Sprintf(" and had taken effect by %s, when a read had shown it.", story.Time(w.ret))
 		}
-		out.Story = append(out.Story, s)
 	}
-
 	for _, r := range part.reads {
 		a := &k.Answers[r.answer]
-		from, to = min(from, r.call), max(to, r.ret)
 		out.Ops = append(out.Ops, k.Lines[a.Inv].Index, k.Lines[a.Done].Index)
-		out.Story = append(out.Story, fmt.Sprintf("%s, from %s to %s, showed %s.",
-			story.Subject(k.Lines[a.Inv]), story.Time(r.call), story.Time(r.ret), name(r.write)))
 	}
 
 	if n := len(part.reads); n > 0 {
@@ -179,7 +159,6 @@ func explainNotTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) har
 		}
 	}
 
-	out.Story = append(out.Story, x.FaultsDuring(from, to)...)
 	return out
 }
 

@@ -105,11 +105,6 @@ func explainDivergent(k *index.Key, x *index.Index, state finalState) harness.An
 		Story: []string{fmt.Sprintf(wordingFor(x).differ, len(state.Reads), k.Name, len(groups))},
 	}
 
-	for _, equal := range groups {
-		inv, done := k.Lines[equal[0].Inv], k.Lines[equal[0].Done]
-		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d%s).", story.Nodes(state.Nodes(equal)),
-			story.Siblings(done.Siblings), inv.Index, story.With(", state ", done.State)))
-	}
 	for _, r := range state.Reads {
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
 	}
@@ -127,12 +122,8 @@ func explainDivergent(k *index.Key, x *index.Index, state finalState) harness.An
 	if x.Terms.ThroughNodes {
 		a.Story = append(a.Story, state.ExplainUnsteadyNodes()...)
 	}
-	for _, r := range state.Failed {
-		a.Story = append(a.Story, describeFailedFinalRead(k, r))
-	}
-	if n := len(k.Rounds); n > 1 {
-		took := k.Lines[state.Reads[len(state.Reads)-1].Done].Time - k.Lines[k.Rounds[0][0].Inv].Time
-		a.Story = append(a.Story, fmt.Sprintf("The key was read in %d rounds, over %.1f s.", n, took.Seconds()))
+	if len(state.Failed) > 0 {
+		a.Story = append(a.Story, story.Nodes(state.Nodes(state.Failed))+" could not be read at the end.")
 	}
 	if x.PendingWork != "" {
 		a.Story = append(a.Story, "The cluster reported that it was not quiescent: "+x.PendingWork+".")

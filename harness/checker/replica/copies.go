@@ -73,7 +73,6 @@ func explainReplicaRegression(k *index.Key, was, now index.CopyRead) harness.Ano
 		},
 		Story: []string{
 			fmt.Sprintf("The copy of key %s at %s covered %s and no longer does.", k.Name, now.Node, story.Op(put)),
-			k.DescribeAnswer(&k.Answers[was.Answer]) + ".", k.DescribeAnswer(&k.Answers[now.Answer]) + ".",
 		},
 	}
 }

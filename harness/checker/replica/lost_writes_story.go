@@ -2,9 +2,7 @@ package replica
 
 import (
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
@@ -12,14 +10,11 @@ import (
 	"cartwheel/harness/finding/story"
 )
 
-const (
-	listedExpectedWritesMax = 8 // maximum number of expected writes in an explanation
-	explainedSurvivorsMax   = 2 // maximum number of surviving writes that are explained
-)
+// survivorsMax is the number of surviving writes that the evidence of a loss has.
+const survivorsMax = 2
 
-// ExplainLoss explains a lost write: which nodes stored it, what every final read returned, why
-// that is wrong, when the write was last seen and first missed, and which faults were active in
-// between.
+// ExplainLoss explains a lost write. Its evidence has the final reads, the writes that survived,
+// and the responses in which the write was last seen and first missed.
 func ExplainLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	w := &k.Writes[l.Write]
 	inv, done := k.Lines[w.Inv], k.Lines[w.Done]
@@ -29,20 +24,9 @@ func ExplainLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		Ops:     []int{inv.Index, done.Index},
 	}
 
-	last := k.FinalReads()
-	words := wordingFor(x)
-	where := describeLacking(k, x, l.Absent)
-	a.Story = append(
-		a.Story,
-		fmt.Sprintf(
-			"%s of key %s by process %d was acknowledged at %s, yet at the end %s or anything that supersedes it.",
-			story.Subject(inv),
-			k.Name,
-			inv.Process,
-			story.Time(done.Time),
-			where,
-		),
-	)
+	a.Story = []string{fmt.Sprintf(
+		"%s of key %s was acknowledged at %s, yet at the end %s or anything that supersedes it.",
+		story.Subject(inv), k.Name, story.Time(done.Time), describeLacking(k, x, l.Absent))}
 	if l.Returned != index.None {
 		resurrected := k.Lines[k.Writes[l.Returned].Inv]
 		a.Ops = append(a.Ops, resurrected.Index)
@@ -54,15 +38,11 @@ func ExplainLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		a.Story = append(a.Story, "Who stored it, by the store's own account: "+s+".")
 	}
 
-	for _, r := range last {
+	for _, r := range k.FinalReads() {
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index)
-		if r.Answer == index.None {
-			a.Story = append(a.Story, describeFailedFinalRead(k, r))
-			continue
+		if r.Answer != index.None {
+			a.Ops = append(a.Ops, k.Lines[r.Done].Index)
 		}
-		a.Ops = append(a.Ops, k.Lines[r.Done].Index)
-		a.Story = append(a.Story, fmt.Sprintf(words.shows+" (op %d).",
-			r.Node, story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
 
 	seen, missed := findDisappearance(k, l)
@@ -71,95 +51,28 @@ func ExplainLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		survivors = missed
 	}
 
-	explainSurvivingWrites(k, &a, l, survivors)
-	explainLastSeen(k, &a, l, seen, missed).AttributeToFaults(&a, x.Faults)
+	addSurvivingWrites(k, &a, l, survivors)
+	addLastSeen(k, &a, l, seen, missed).AttributeToFaults(&a, x.Faults)
 	explainEqualTokens(k, &a, w)
 	return a
 }
 
-// explainSurvivingWrites describes the contexts of the writes that survived. Their writers had not
-// seen the lost write, so it should have remained as their sibling.
-func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss, survivors *index.Answer) {
-	lost := &k.Writes[l.Write]
-	shown := k.ObservedWrites(survivors)
-	explained, unseen := 0, formatWrittenValue(k, lost)
-	if lost.Tombstone { // the responses may contain other tombstones
-		unseen = "the lost tombstone"
-	}
-
-	for _, s := range shown {
-		if s < 0 || explained == explainedSurvivorsMax || int(s) == l.Returned {
+// addSurvivingWrites adds the writes that survived, with the responses that supplied their
+// contexts. Their writers had not seen the lost write, so it should have remained as their sibling.
+func addSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss, survivors *index.Answer) {
+	added := 0
+	for _, s := range k.ObservedWrites(survivors) {
+		if s < 0 || added == survivorsMax || int(s) == l.Returned {
 			continue
 		}
 
-		explained++
+		added++
 		w := &k.Writes[s]
-		inv := k.Lines[w.Inv]
-		a.Ops = append(a.Ops, inv.Index)
-		if w.From == index.None {
-			a.Story = append(a.Story,
-				fmt.Sprintf("%s was written without a context: it supersedes nothing.", story.Subject(inv)))
-			continue
-		}
-
-		from := &k.Answers[w.From]
-		a.Ops = append(a.Ops, k.Lines[from.Done].Index)
-		a.Story = append(a.Story, fmt.Sprintf(
-			"%s carried the context%s of %s, which showed %s and not %s.",
-			story.Subject(inv),
-			story.With(" ", story.Token(inv.Context)),
-			story.Op(k.Lines[from.Inv]),
-			story.Siblings(k.Lines[from.Done].Siblings),
-			unseen,
-		))
-	}
-
-	if l.Returned != index.None {
-		return
-	}
-
-	a.Story = append(
-		a.Story,
-		fmt.Sprintf("Expected at the end: {%s}.", strings.Join(expectedFinalWrites(k), ", ")),
-	)
-}
-
-// expectedFinalWrites returns the writes that should be present at the end: all that were
-// acknowledged or observed, except those that another such write supersedes.
-func expectedFinalWrites(k *index.Key) []string {
-	must := make(map[int]bool)
-	for i := range k.Writes {
-		if k.Writes[i].Acked() {
-			must[i] = true
+		a.Ops = append(a.Ops, k.Lines[w.Inv].Index)
+		if w.From != index.None {
+			a.Ops = append(a.Ops, k.Lines[k.Answers[w.From].Done].Index)
 		}
 	}
-
-	for _, s := range k.AllObservedWrites {
-		if s >= 0 && k.Writes[s].Effective() {
-			must[int(s)] = true
-		}
-	}
-
-	all := slices.Sorted(maps.Keys(must))
-	older := unionOfCausalPasts(k, all)
-	var out []string
-	for _, i := range all {
-		if !k.Writes[i].In(older) {
-			out = append(out, formatWrittenValue(k, &k.Writes[i]))
-		}
-	}
-
-	if len(out) > listedExpectedWritesMax {
-		out = append(out[:listedExpectedWritesMax], fmt.Sprintf("and %d more", len(out)-listedExpectedWritesMax))
-	}
-	return out
-}
-
-func formatWrittenValue(k *index.Key, w *index.Write) string {
-	if w.Tombstone {
-		return "a tombstone"
-	}
-	return story.Value(k.Lines[w.Inv].Value)
 }
 
 // findDisappearance returns the last response that covered the lost write, which may be nil, and
@@ -192,39 +105,20 @@ func findDisappearance(k *index.Key, l Loss) (seen, missed *index.Answer) {
 	return seen, &k.Answers[l.Absent[0].Answer]
 }
 
-// explainLastSeen adds the responses of [findDisappearance] after the first sentence, and returns
-// their times.
-func explainLastSeen(k *index.Key, a *harness.Anomaly, l Loss, seen, missed *index.Answer) cause.LostWriteTimes {
+// addLastSeen adds the responses of [findDisappearance] to the evidence, and returns their times.
+func addLastSeen(k *index.Key, a *harness.Anomaly, l Loss, seen, missed *index.Answer) cause.LostWriteTimes {
 	w := &k.Writes[l.Write]
 	loss := cause.LostWriteTimes{
 		Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time, Coordinator: k.Lines[w.Inv].Node,
 	}
 
-	write := "the lost " + k.Lines[w.Inv].F
-	text := "No response to a client contained " + write + "."
-	if w.Tombstone { // an empty response may or may not have been due to the delete
-		write, text = "the delete", ""
-	}
-
 	if seen != nil {
 		loss.LastSeenAt = k.Lines[seen.Inv].Time
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
-		what := write
-		if !slices.Contains(k.ObservedWrites(seen), int32(l.Write)) {
-			what = "a successor of " + write
-		}
-		text = fmt.Sprintf("The last response with %s was that to %s, at %s.",
-			what, story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time))
-		if int(seen.Write) == l.Write && what == write {
-			text = "Only its own response contained " + write + "."
-		}
 	}
 
 	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
 	loss.MissedAt, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
-	a.Story = slices.Insert(a.Story, 1,
-		strings.TrimSpace(fmt.Sprintf("%s The first later response without %s was that to %s, at %s: %s.",
-			text, write, story.Op(inv), story.Time(done.Time), story.Siblings(done.Siblings))))
 	loss.Replicas = cause.ReplicasOf(k.Lines, k.Name, k.Lines[w.Inv].Node, inv.Node)
 	return loss
 }

@@ -10,20 +10,17 @@ import (
 // each node, which may ask a quorum, so they do not tell what a replica holds.
 type finalReadWording struct {
 	onEvery string // where a key must have been read, after a space
-	shows   string // format, of a node and its siblings
 	differ  string // format, of the number of answers, the key and the number of states
 }
 
 func wordingFor(x *index.Index) finalReadWording {
 	if x.Terms.ThroughNodes {
 		return finalReadWording{
-			shows:  "The final read through %s returned %s",
 			differ: "After everything was healed, %d reads of key %s got %d different answers.",
 		}
 	}
 	return finalReadWording{
 		onEvery: " on every replica",
-		shows:   "%s holds %s at the end",
 		differ:  "After everything was healed, the %d replicas of key %s hold %d different copies.",
 	}
 }
@@ -47,8 +44,4 @@ func describeLacking(k *index.Key, x *index.Index, lacking []index.CopyRead) str
 		return fmt.Sprintf("none of the %d replicas%s shows it", n, which)
 	}
 	return fmt.Sprintf("%d of %d replicas%s do not show it", len(lacking), n, which)
-}
-
-func describeFailedFinalRead(k *index.Key, r index.CopyRead) string {
-	return fmt.Sprintf("%s could not be read at the end (op %d).", r.Node, k.Lines[r.Inv].Index)
 }

@@ -39,7 +39,7 @@ func TestLossCountsOnlyTheNodesThatAnswered(t *testing.T) {
 		{replica.LostWrites(), "final n2 x fail; final n3 x fail", "no read through n1 shows it"},
 		{registers, "final n2 x; final n3 x", "no read through n1, n2, n3 shows it"},
 		{registers, "final n2 x; final n3 x fail", "no read through n1, n2 shows it"},
-		{registers, "final n2 x fail; final n3 x fail", "n2, n3 did not answer"},
+		{registers, "final n2 x fail; final n3 x fail", "no read through n1 shows it"},
 	} {
 		got, text := checkThroughNodes(t, c.checker, "0 put x a ok; final n1 x; "+c.reads)
 		if got != harness.Invalid || !strings.Contains(text, c.want) {

@@ -223,7 +223,7 @@ func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
 	}
 
 	for _, w := range o.faults {
-		a.Faults, a.Story = append(a.Faults, w.Fault.ID), append(a.Story, "Active: "+w.String()+".")
+		a.Faults = append(a.Faults, w.Fault.ID)
 	}
 	return a
 }

@@ -129,6 +129,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
 	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false, "with --model bank: accounts may be overdrawn")
+	a.addVerboseFlag(c.Flags(), "")
 	a.ci.addFlags(c.Flags())
 	return c
 }

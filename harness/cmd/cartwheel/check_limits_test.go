@@ -37,7 +37,7 @@ func TestSearchThatHitsALimitNamesTheFlagThatRaisesIt(t *testing.T) {
 		var out bytes.Buffer
 		code := run(t.Context(), []string{"check", "--model", "cas-register", c.flag, c.limit, name},
 			func(string) (string, bool) { return "", false }, &out, &out)
-		if code != c.code || !strings.Contains(out.String(), c.want) {
+		if code != c.code || !strings.Contains(unwrap(out.String()), c.want) {
 			t.Errorf("%s %s: exit code %d, want %d and %q in\n%s", c.flag, c.limit, code, c.code, c.want, out.String())
 		}
 	}

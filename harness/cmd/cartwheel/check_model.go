@@ -88,5 +88,5 @@ func (a *app) printModelResult(o modelCheckFlags, name string, many bool, res ha
 	if many {
 		a.print("== %s", plaintext.Line(name))
 	}
-	return report.WriteText(a.out, res)
+	return a.printResult(res, nil)
 }

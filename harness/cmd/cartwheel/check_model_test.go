@@ -56,7 +56,7 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 		{"stale read", []string{"--model", "register", stale}, exitInvalid, "not-linearizable"},
 		{
 			"one version behind",
-			[]string{"--model", "2-atomic-register", stale},
+			[]string{"--verbose", "--model", "2-atomic-register", stale},
 			exitValid,
 			"1 get of 1 register, up to 0.000 s behind",
 		},
@@ -70,7 +70,7 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 			"EDN by its content",
 			[]string{"--model", "cas-register", cas},
 			exitInvalid,
-			"changed 1 to 2",
+			"cas 1 to 2",
 		},
 		{
 			"a counter that lacks something",
@@ -85,7 +85,7 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 		{"EDN with a byte order mark and CRLF", []string{
 			"--model", "cas-register",
 			put("dos.edn", "\uFEFF{:process 0, :type :invoke, :f :cas, :value [1 2]}\r\n{:process 0, :type :ok, :f :cas, :value [1 2]}\r\n"),
-		}, exitInvalid, "changed 1 to 2"},
+		}, exitInvalid, "cas 1 to 2"},
 		{
 			"malformed",
 			[]string{"--model", "register", twice},

@@ -39,9 +39,9 @@ func (p *ciOutput) arguments() (args []string) {
 }
 
 // printAndRecordResult prints a result, and keeps it for writeCIFiles.
-func (a *app) printAndRecordResult(res harness.Result) error {
+func (a *app) printAndRecordResult(res harness.Result, next ...report.Command) error {
 	a.ci.results = append(a.ci.results, res)
-	return interrupt.IgnoreClosedOutput(report.WriteText(a.out, res))
+	return interrupt.IgnoreClosedOutput(a.printResult(res, nil, next...))
 }
 
 // setVerdictAndWriteCIFiles sets the verdict of a search and writes the CI files. r is nil if the
@@ -51,7 +51,6 @@ func (a *app) setVerdictAndWriteCIFiles(r *hunt.Result) error {
 		return nil
 	}
 	a.verdict = r.Verdict
-	a.printNextStepAfterHunt(*r)
 	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, huntreport.WriteJUnit, *r),
 		writeFileIfNamed(a.ci.summary, os.O_APPEND, huntreport.WriteMarkdown, *r))
 }

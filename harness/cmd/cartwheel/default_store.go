@@ -19,6 +19,7 @@ func (a *app) noteUnusedTargetFile(c *cobra.Command) {
 		return
 	}
 
+	a.linesBelowScreen = 2
 	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
 	a.print("note: this is a %s of cartwheel's reference store, not of your store. To test yours:\n  %s %s --target %s",
 		c.Name(), program, c.Name(), scaffold.TargetFile)

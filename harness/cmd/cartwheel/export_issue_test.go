@@ -52,11 +52,11 @@ func TestIssueHasWhatAMaintainerNeeds(t *testing.T) {
 	test := &engine.Test{Where: harness.Where{Target: "etcd", Client: "./c.py", Dir: "/home/me"}, Nemesis: "pause"}
 	out := expectOutput(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitValid,
 		"# etcd 3.4.23 violated", "**Version:** 3.4.23", "reads=serializable",
-		"violated:** linearizability for registers", "put k b", "ok a",
+		"violated:** linearizability for registers", "put b, key k  ok", "get, key k    a",
 		"pause one, n2 (not verified)",
 		"\ncartwheel test --workload register --nemesis pause", "--schedule schedule.json",
 		`[{"id":"f1"`, "- `./c.py`")
-	if strings.Contains(out, "put k a") || strings.Contains(out, "/home/me") {
+	if strings.Contains(out, "put a") || strings.Contains(out, "/home/me") {
 		t.Errorf("the issue has more than the minimal history, or a local folder:\n%s", out)
 	}
 

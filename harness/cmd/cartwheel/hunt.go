@@ -78,7 +78,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
   cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			h.kube = a.k8s.Options
+			h.kube, a.verbose = a.k8s.Options, s.Verbose
 			if real, err := a.wantsRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
@@ -105,6 +105,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 	a.addSearchFlags(c, s, option.Sim|option.Hunt)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
+	f.Lookup("verbose").Usage = verboseUsage + "; in simulation also the command of every seed"
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
 		"clusters at a time (default: as many as the machine has room for)"
 	f.DurationVar(&h.Stop.Budget, "budget", 30*time.Minute,

@@ -5,13 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/huntreport"
+	"cartwheel/internal/interrupt"
 )
 
 func (a *app) mergeCommand() *cobra.Command {
@@ -34,6 +34,7 @@ other flags or another build. With any of these the hunt is not valid.`,
 	}
 
 	c.Flags().BoolVar(&unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
+	a.addVerboseFlag(c.Flags(), "")
 	a.ci.addFlags(c.Flags())
 	return c
 }
@@ -44,10 +45,6 @@ func (a *app) mergeHuntParts(folder string, unknownOK bool) error {
 		return err
 	}
 	a.verdict, r.Folder, r.Program = r.Verdict, folder, programName(os.Args[0])
-	a.print("%s", huntreport.Text(r))
-	if err := huntreport.WritePage(folder, r); err != nil {
-		return err
-	}
-	a.print("report: %s", filepath.Join(folder, huntreport.PageFile))
-	return a.setVerdictAndWriteCIFiles(&r)
+	pageErr := huntreport.WritePage(folder, r)
+	return errors.Join(pageErr, interrupt.IgnoreClosedOutput(a.printHuntResult(r)), a.setVerdictAndWriteCIFiles(&r))
 }

@@ -11,30 +11,24 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch/option"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/internal/plaintext"
 )
 
-// printNextStepsAfterTest prints the commands that follow a test of a user's store.
-func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) {
+// nextStepsAfterTest returns the commands that follow a test of a user's store. An unknown run has
+// its own advice.
+func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next []report.Command) {
 	t, err := engine.LoadTest(res.Dir) // unlike the flags, it has no secrets
 	if err != nil || !res.Plan.ThirdParty() || res.Found() || a.ci.arguments() != nil {
-		return
-	}
-	if res.Unconnected {
-		a.progressf(`next: check the set-up with "cartwheel client check" and the same flags for the store`)
-		return
-	}
-	if res.Verdict == harness.Unknown {
-		a.progressf("next: remove the cause, and run the test again; docs/guides/UNKNOWN.md has further advice")
-		return
+		return nil
 	}
 	if res.Plan.Backend == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
-		return // the stored test lacks the flags that reach the cluster
+		return nil // the stored test lacks the flags that reach the cluster
 	}
 
 	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
-	words := []string{program, "hunt"}
+	var store string
 	for _, o := range option.Table {
 		ofStore := slices.Contains([]string{option.StoreGroup, option.TimeoutsGroup, option.CrashesGroup}, o.Group)
 		ownWorkload := o.Name == "workload" && strings.Contains(t.Workload, "/")
@@ -43,34 +37,39 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 		}
 		for _, value := range o.Values(t) {
 			for _, word := range o.Arguments(value) {
-				words = append(words, plaintext.ShellWord(word))
+				store += " " + plaintext.ShellWord(word)
 			}
 		}
 	}
 
-	step := "next:"
-	if res.Verdict == harness.Invalid {
-		a.progressf("next: before you fix the bug, keep it as a test:\n  %s regress --save %s",
-			program, plaintext.ShellWord(res.Dir))
-		step = "or"
+	switch {
+	case res.Unconnected:
+		return []report.Command{{
+			Purpose: "next, check the set-up, with the same flags for the store", Line: program + " client check",
+		}}
+	case res.Verdict == harness.Unknown:
+		return nil
+	case res.Verdict == harness.Invalid:
+		save := program + " regress --save " + plaintext.ShellWord(res.Dir)
+		next = []report.Command{{Purpose: "keep as a test", Line: save}}
 	}
-	a.progressf("%s search with all workloads and faults:\n  %s --budget 10m", step, strings.Join(words, " "))
+	return append(next, report.Command{
+		Purpose: "search with all workloads and faults", Line: program + " hunt" + store + " --budget 10m",
+	})
 }
 
-// printNextStepAfterHunt prints the step that follows a hunt of a user's store, unless it runs in
-// CI.
-func (a *app) printNextStepAfterHunt(r hunt.Result) {
+// nextStepAfterHunt returns the step that follows a hunt of a user's store that has passed, unless
+// it runs in CI. Other hunts have their own commands or advice.
+func (a *app) nextStepAfterHunt(r hunt.Result) []string {
 	const workflow = ".github/workflows/cartwheel.yml"
-	_, statErr := os.Stat(workflow)
-	switch {
-	case r.Plan.Target == "" || a.ci.arguments() != nil:
-	case r.Verdict == harness.Invalid:
-		a.progressf("next: keep each new failure as a test and fix it, or accept it; then hunt again")
-	case r.Verdict == harness.Unknown: // the result has the cause and the next step
-	case statErr != nil:
-		a.progressf("next: hunt every night, see docs/guides/CI.md")
-	default:
-		a.progressf("next: to hunt every night, set the location of cartwheel in the workflow, and "+
-			"commit it with your other files:\n  git add %s", workflow)
+	if r.Plan.Target == "" || r.Verdict != harness.Valid || a.ci.arguments() != nil {
+		return nil
+	}
+	if _, err := os.Stat(workflow); err != nil {
+		return []string{"next: hunt every night, see docs/guides/CI.md"}
+	}
+	return []string{
+		"next: to hunt every night, set the location of cartwheel in the workflow, and commit it with your other files:",
+		"  git add " + workflow,
 	}
 }

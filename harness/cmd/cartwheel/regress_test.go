@@ -19,7 +19,7 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	flags := inQueueProject(t, true)
 	hunt := append([]string{"hunt", "--seeds", "1", "--state", "state.json"}, flags...)
 	write("cartwheel-known.yaml", "- {failure: lost-message under power, reason: another bug}")
-	out := expectOutput(t, hunt, exitInvalid, "INVALID: at least ", "were lost ("+name+")",
+	out := expectOutput(t, append(hunt, "--verbose"), exitInvalid, "INVALID: at least ", "were lost ("+name+")",
 		"not seen: lost-message under power")
 	write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(out))
 	expectOutput(t, hunt, exitValid, "which repeats "+name, "known: "+name, "NO NEW FAILURE")
@@ -46,6 +46,6 @@ func TestTestPrintsAHuntThatWorks(t *testing.T) {
 	out := expectOutput(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid,
 		"cartwheel regress --save results/")
 	hunt := strings.Fields(
-		regexp.MustCompile(`hunt --.*`).FindString(out) + " --seeds 1 --shrink 0 --time 1m --concurrency 1")
-	expectOutput(t, hunt, exitInvalid, "new: lost-message", "next: ")
+		regexp.MustCompile(`hunt --.*`).FindString(unwrap(out)) + " --seeds 1 --shrink 0 --time 1m --concurrency 1")
+	expectOutput(t, hunt, exitInvalid, "new: lost-message", "keep as a test: ")
 }

@@ -18,7 +18,7 @@ import (
 // repeatTest runs a test several times and prints how often it failed. On real machines a seed
 // repeats operations and faults, but not their timing. So a single run says little about a bug that
 // shows only sometimes.
-func (a *app) repeatTest(c *cobra.Command, j launch.Job, count int, verbose bool) error {
+func (a *app) repeatTest(c *cobra.Command, j launch.Job, count int) error {
 	if launch.IsDeterministic(j.Cluster) {
 		return fmt.Errorf("%w: --count %d: on the %s cluster a seed always gives the same "+
 			"history; \"cartwheel sim\" runs many seeds", errUsage, count, j.Cluster)
@@ -30,7 +30,7 @@ func (a *app) repeatTest(c *cobra.Command, j launch.Job, count int, verbose bool
 		Tests: campaign.Range(1, count),
 		Pool: campaign.FixedPool(1, func(_ context.Context, n int) (harness.Verdict, error) {
 			a.print("run %d of %d", n, count)
-			err := a.runTest(c, j, verbose)
+			err := a.runTest(c, j)
 			if a.verdict == "" { // the run could not start, so do not retry
 				return "", err
 			}

@@ -15,7 +15,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/program"
@@ -29,7 +28,6 @@ func (a *app) replayCommand() *cobra.Command {
 	r := replay.Options{Env: a.newEnv()}
 	var s search.Settings
 	var p program.Bug
-	var verbose bool
 	var ofSeed []string
 	c := &cobra.Command{
 		Use:   "replay SEED|FOLDER",
@@ -50,7 +48,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Hooks = launch.Hooks{Note: func(text string) {
 				a.progressf("  %s", text)
-			}, Logger: newLogger(a.err, verbose)}
+			}, Logger: newLogger(a.err, a.verbose)}
 			seed, isSeed := parseSeed(args[0])
 			for _, name := range ofSeed {
 				if !isSeed && c.Flags().Changed(name) {
@@ -68,7 +66,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if p.IsSet() && (isSeed || replaysInSimulation(args[0], r.Cluster)) {
 				again := []string{
 					"replay", "--results", r.Results, "--cluster", r.Cluster,
-					"--verbose=" + strconv.FormatBool(verbose),
+					"--verbose=" + strconv.FormatBool(a.verbose),
 				}
 				if isSeed {
 					again = append(again, simSettingsArgs(c.Flags())...)
@@ -93,7 +91,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 	f.StringVar(&r.Image, "image", "",
 		"container image of the store (default: that of the run; the reference store is rebuilt)")
 	addBugFlags(f, &p)
-	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
+	a.addVerboseFlag(f, "; also the harness's log")
 	return c
 }
 
@@ -122,30 +120,30 @@ func (a *app) replayFolder(ctx context.Context, r replay.Options) error {
 	if err != nil {
 		return err
 	}
-	if err := report.WriteText(a.out, out.Result); err != nil {
-		return err
-	}
 
-	a.print("stored: %s, seed %d, on the %s cluster",
+	stored := fmt.Sprintf("stored: %s, seed %d, on the %s cluster",
 		strings.ToUpper(out.Stored.VerdictText(out.Verdict)), out.Stored.Seed, out.Stored.Backend)
+	var comparison string
 	switch {
 	case out.Exact() || out.Inexact != "" && out.Difference == "":
-		a.print("EQUAL: the history is the same byte for byte, %d lines", out.Lines)
+		comparison = fmt.Sprintf("EQUAL: the history is the same byte for byte, %d lines", out.Lines)
+	case out.Inexact != "" && a.verbose:
+		comparison = "not compared: " + out.Inexact + "; the histories diverge at " + out.Difference
 	case out.Inexact != "":
-		a.print("not compared: %s; the histories diverge at %s", out.Inexact, out.Difference)
+		comparison = "not compared: " + out.Inexact
 	default:
-		a.print("DIFFERENT at %s", out.Difference)
 		why := "two runs of this build differ as well: the simulation is not deterministic, " +
 			"which is a bug in it or in the store"
 		if out.Repeats {
 			why = "this build is deterministic, so the stored run came from a build with other " +
 				"source or with a seeded bug (--mutant, --overlay)"
 		}
-		return fmt.Errorf("%w: %s", errHistoryDiffers, why)
+		return errors.Join(a.printResult(out.Result, []string{stored, "DIFFERENT at " + out.Difference}),
+			fmt.Errorf("%w: %s", errHistoryDiffers, why))
 	}
 
 	a.verdict = out.Result.Verdict
-	return nil
+	return a.printResult(out.Result, []string{stored, comparison})
 }
 
 // runSeedTwiceAndCompare runs a seed twice, the second time with another GOMAXPROCS, and compares
@@ -170,28 +168,23 @@ func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, see
 		a.verdict = res.Verdict
 		return err
 	}
-	if err := report.WriteText(a.out, res); err != nil {
-		return err
-	}
 
 	_, second, err := runOnce("", 1+runtime.GOMAXPROCS(0)%4)
 	if err != nil {
 		a.verdict = res.Verdict
-		return err
+		return errors.Join(a.printResult(res, nil), err)
 	}
+
+	comparison := fmt.Sprintf("EQUAL: two runs gave the same history byte for byte, %d lines",
+		bytes.Count(first, []byte("\n")))
 	if !launch.IsDeterministic(s.JobForSeed(seed).Cluster) {
-		a.print("not compared: with --ties the order of simultaneous events is not deterministic")
-		a.verdict = res.Verdict
-		return nil
+		comparison = "not compared: with --ties the order of simultaneous events is not deterministic"
+	} else if d := replay.Difference(first, second); d != "" {
+		return errors.Join(a.printResult(res, []string{"DIFFERENT at " + d}),
+			fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the "+
+				"simulation or in the store", errHistoryDiffers, seed))
 	}
 
-	if d := replay.Difference(first, second); d != "" {
-		a.print("DIFFERENT at %s", d)
-		return fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the "+
-			"simulation or in the store", errHistoryDiffers, seed)
-	}
-
-	a.print("EQUAL: two runs gave the same history byte for byte, %d lines", bytes.Count(first, []byte("\n")))
 	a.verdict = res.Verdict
-	return nil
+	return a.printResult(res, []string{comparison})
 }

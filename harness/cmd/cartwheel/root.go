@@ -49,6 +49,8 @@ type app struct {
 	verdict          harness.Verdict    // set by commands that check a history
 	ci               ciOutput           // set by those that also write results for CI systems
 	k8s              kubernetes.Options // set by those that use Kubernetes
+	verbose          bool               // print the whole result, and not only one screen
+	linesBelowScreen int                // that the command will print after its result
 	showMeasurements bool               // print measurements for benchmarks
 }
 

@@ -166,7 +166,7 @@ func TestExitCodes(t *testing.T) {
 		{name: "no seed", args: []string{"sim", "--seeds", "0"}, code: exitUsage, says: "--seeds 0"},
 		{name: "check without a plan", args: []string{"check", empty}, code: exitUsage, says: "name its workload"},
 		{
-			name: "check an empty history", args: []string{"check", "--workload", "cart", empty},
+			name: "check an empty history", args: []string{"check", "--verbose", "--workload", "cart", empty},
 			code: exitUnknown, says: "the plan is not known",
 		},
 		{

@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
-	"cartwheel/harness/report"
 	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/program"
@@ -69,7 +68,8 @@ nothing to shrink, 255 the harness itself failed.`,
 			}
 			if p.IsSet() {
 				return a.rebuildAndRunWithBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
-					"--anomaly", s.Anomaly, "--results", s.Results, "--planted", p.String(), "--", s.Path)
+					"--anomaly", s.Anomaly, "--results", s.Results, "--planted", p.String(),
+					fmt.Sprint("--verbose=", a.verbose), "--", s.Path)
 			}
 			return a.shrinkRun(c.Context(), s)
 		},
@@ -80,6 +80,7 @@ nothing to shrink, 255 the harness itself failed.`,
 		"time for the search, "+realNodeShrinkBudget.String()+" for a third-party store; 0s only repeats the run")
 	f.StringVar(&s.Anomaly, "anomaly", "", "kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
+	a.addVerboseFlag(f, "")
 	addBugFlags(f, &p)
 	f.StringVar(&s.Flags, "planted", "", "flags that built this command")
 	_ = f.MarkHidden("planted") // cannot fail: the flag exists
@@ -110,10 +111,6 @@ func (a *app) shrinkRun(ctx context.Context, s replay.ShrinkOptions) error {
 		return err
 	}
 
-	if err := report.WriteText(a.out, out.Result); err != nil {
-		return err
-	}
-
 	end := "the time is up: a larger --budget may shrink it further"
 	switch {
 	case out.Outcome.Minimal && out.RunsPerCandidate > 0:
@@ -127,7 +124,8 @@ func (a *app) shrinkRun(ctx context.Context, s replay.ShrinkOptions) error {
 		end = "only repeated"
 	}
 
-	_, err = fmt.Fprintf(a.out, "from:   %s\nto:     %s\ntries:  %d, %s\n",
-		out.From, out.Outcome.Case.Size(), out.Outcome.Tries, end)
-	return err
+	return a.printResult(out.Result, []string{
+		fmt.Sprint("from:   ", out.From), fmt.Sprint("to:     ", out.Outcome.Case.Size()),
+		fmt.Sprintf("tries:  %d, %s", out.Outcome.Tries, end),
+	})
 }

@@ -32,7 +32,7 @@ import (
 
 func (a *app) testCommand() *cobra.Command {
 	j := launch.Job{Env: a.newEnv()}
-	var verbose, grpc bool
+	var grpc bool
 	var count int
 	var mutant string
 	c := &cobra.Command{
@@ -92,18 +92,13 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 			case count > 1 && mutant != "":
 				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"", errUsage)
 			case count > 1:
-				return a.repeatTest(c, j, count, verbose)
+				return a.repeatTest(c, j, count)
 			case mutant != "":
-				return a.testMutant(c, j, mutant, verbose)
+				return a.testMutant(c, j, mutant)
 			case j.Overlay != "" && launch.Simulated(j.Cluster) && !j.BuiltWithOverlay:
-				return a.testMutantInSimulation(c.Context(), j, program.Bug{Overlay: j.Overlay}, verbose)
+				return a.testMutantInSimulation(c.Context(), j, program.Bug{Overlay: j.Overlay})
 			}
-
-			err = a.runTest(c, j, verbose)
-			if err == nil {
-				a.printNextStepsAfterTest(c.Flags(), a.ci.results[0])
-			}
-			return err
+			return a.runTest(c, j)
 		},
 	}
 
@@ -113,7 +108,7 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 	addBuiltBugFlags(f, &j)
 	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
-	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
+	a.addVerboseFlag(f, "; also the harness's log")
 	a.ci.addFlags(f)
 	a.k8s.Flags(f)
 	return c
@@ -151,13 +146,13 @@ func programName(called string) string {
 
 // testMutant runs a test with a bug in the store. In containers the bug is in the store's image.
 // In a simulation the store is part of this program, which is therefore built again.
-func (a *app) testMutant(c *cobra.Command, j launch.Job, mutant string, verbose bool) error {
+func (a *app) testMutant(c *cobra.Command, j launch.Job, mutant string) error {
 	p := program.Bug{Mutant: mutant}
 	if j.Overlay != "" || j.Image != "" {
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
 	}
 	if launch.Simulated(j.Cluster) {
-		return a.testMutantInSimulation(c.Context(), j, p, verbose)
+		return a.testMutantInSimulation(c.Context(), j, p)
 	}
 
 	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
@@ -165,14 +160,14 @@ func (a *app) testMutant(c *cobra.Command, j launch.Job, mutant string, verbose 
 			return err
 		}
 		j.Mutant = mutant
-		return a.runTest(c, j, verbose)
+		return a.runTest(c, j)
 	})
 }
 
 // testMutantInSimulation runs a simulation in a build of this program that has the bug.
-func (a *app) testMutantInSimulation(ctx context.Context, j launch.Job, p program.Bug, verbose bool) error {
+func (a *app) testMutantInSimulation(ctx context.Context, j launch.Job, p program.Bug) error {
 	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(j.Arguments(), p.IdentifyingFlags(), a.ci.arguments(),
-		[]string{"--results", j.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
+		[]string{"--results", j.Results, "--verbose=" + strconv.FormatBool(a.verbose)})...)
 }
 
 // refuseZeroFlags is [runflags.RefuseZero] as a usage error.
@@ -184,7 +179,7 @@ func refuseZeroFlags(flags *pflag.FlagSet, names ...string) error {
 }
 
 // runTest prints the seed and the plan first, and the verdict with the path of the report last.
-func (a *app) runTest(c *cobra.Command, j launch.Job, verbose bool) error {
+func (a *app) runTest(c *cobra.Command, j launch.Job) error {
 	if err := launch.Check(c.Context(), j); err != nil {
 		return err
 	}
@@ -216,7 +211,7 @@ func (a *app) runTest(c *cobra.Command, j launch.Job, verbose bool) error {
 			d.Status("", line, block...)
 		}),
 		Note:   note,
-		Logger: newLogger(d, verbose),
+		Logger: newLogger(d, a.verbose),
 	}
 	res, err := launch.Run(ctx, j)
 
@@ -226,7 +221,7 @@ func (a *app) runTest(c *cobra.Command, j launch.Job, verbose bool) error {
 	if err != nil && len(res.Plan.Nodes) == 0 {
 		return err // there was no run
 	}
-	return errors.Join(err, printErr, a.printAndRecordResult(res))
+	return errors.Join(err, printErr, a.printAndRecordResult(res, a.nextStepsAfterTest(c.Flags(), res)...))
 }
 
 func (a *app) printPlan(p harness.Plan, dir string) error {

@@ -81,6 +81,7 @@ func TestPrintedCommandKeepsItsArguments(t *testing.T) {
 func TestFindingsDistinguishSimilarValues(t *testing.T) {
 	long := strings.Repeat("x", 100)
 	order := regexp.MustCompile(`so (.*) comes before (.*)\.`)
+	row := regexp.MustCompile(`(?m)  put (.*\S) +ok$`)
 	for _, values := range [][2]string{
 		{`{"id":"u7","name":"Ann"}`, `{"id":"u7","name":"Bea"}`},
 		{`{"id":"u7","items":["a"]}`, `{"id":"u7","items":["b"]}`},
@@ -88,8 +89,11 @@ func TestFindingsDistinguishSimilarValues(t *testing.T) {
 		{"a", "a "},
 	} {
 		_, out := checkText(t, staleRead("k", values[0], values[1]), "register")
-		if m := order.FindStringSubmatch(out); m == nil || strings.TrimSpace(m[1]) == strings.TrimSpace(m[2]) {
+		if m := order.FindStringSubmatch(unwrap(out)); m == nil || strings.TrimSpace(m[1]) == strings.TrimSpace(m[2]) {
 			t.Errorf("want the values %q to look different, got:\n%s", values, out)
+		}
+		if m := row.FindAllStringSubmatch(out, -1); len(m) != 2 || m[0][1] == m[1][1] {
+			t.Errorf("want two different rows for the puts of %q, got:\n%s", values, out)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func asNewUser(t *testing.T) {
 func expectOutput(t *testing.T, args []string, code int, says ...string) string {
 	t.Helper()
 	got, out, stderr := cartwheel(nil, args...)
-	lacks := func(text string) bool { return !strings.Contains(out+stderr, text) }
+	lacks := func(text string) bool { return !strings.Contains(out+stderr+unwrap(out), text) }
 	if got != code || slices.ContainsFunc(says, lacks) {
 		t.Fatalf("%q: exit code %d, want %d and %q:\n%s%s", args, got, code, says, out, stderr)
 	}

@@ -21,7 +21,8 @@ func TestPartsOfHuntsOnRealNodesAreMerged(t *testing.T) {
 	}
 	eachShopIn(t, "nights.tar.gz", nil, func(s shop) {
 		for name, code := range exitCodes(s.T, s.dir) {
-			s.expect("hunt merge "+name, code, texts[name]...)
+			s.expect("hunt merge "+name, code, "report: ")
+			s.expect("hunt merge --verbose "+name, code, texts[name]...)
 		}
 	})
 }

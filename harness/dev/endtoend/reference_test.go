@@ -43,7 +43,7 @@ func testReference(t *testing.T, cases []referenceCase, arguments ...string) {
 			if c.mutant != "" {
 				want = invalid
 			}
-			t.Log(p.expect(want, "test --target ./reference.yaml --seed 1 "+c.flags, c.says...))
+			t.Log(p.expect(want, "test --target ./reference.yaml --seed 1 --verbose "+c.flags, c.says...))
 		})
 	}
 }

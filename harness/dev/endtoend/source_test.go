@@ -36,7 +36,7 @@ func TestComposeStoreThatDoesNotSyncIsFoundAfterInit(t *testing.T) {
 	p := sourceProject(t)
 	p.env = append(p.env, "SYNC=no")
 	p.expect(0, "init")
-	p.expect(invalid, testPowerLoss+"--target cartwheel.yaml", "lost-write")
+	p.expect(invalid, testPowerLoss+"--target cartwheel.yaml --verbose", "lost-write")
 }
 
 func TestStoreIsBuiltFromSource(t *testing.T) {

@@ -96,7 +96,7 @@ func TestQuorumModelTellsTheTutorialStoreFromOneThatReadsLocally(t *testing.T) {
 				"    except OSError: return [merge(key, NOTHING)] * 2\n"+
 				strings.Replace(string(source), quorumRead, c.read, 1))
 			p.expect(valid, "test --compose compose.yaml --client ./client.py --promises eventual "+
-				"--nemesis partition=isolate --seed 1 --rate 20 --time 20s --timeout 3s --settle 10s",
+				"--nemesis partition=isolate --seed 1 --rate 20 --time 20s --timeout 3s --settle 10s --verbose",
 				"use --promises quorum")
 			p.expect(c.code, "check --promises quorum results/latest", c.says)
 		})

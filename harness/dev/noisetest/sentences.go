@@ -19,7 +19,8 @@ import (
 // sentenceFields are the fields that hold text for people, by their name or as Type.Name.
 var sentenceFields = strings.Fields(`
 	Summary Story Reasons Warnings Detail Text Trouble Doubts SoFar Says Harm Why Limits
-	Answers Question Advice Problem Problems BaselineProblem Idle Untested Probe.What Flaw.What Comparison.Evidence`)
+	Answers Question Advice Problem Problems BaselineProblem Idle Untested Probe.What Flaw.What Comparison.Evidence
+	EvidenceRow.What EvidenceRow.Result`)
 
 // Scramble returns a deep copy of v with noise for each sentence. Equal sentences get equal noise.
 func Scramble[T any](v T) T {

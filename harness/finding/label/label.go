@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -103,4 +104,22 @@ func cutRemark(summary string) (rest, remark string) {
 		return m[1], m[2]
 	}
 	return summary, ""
+}
+
+// Statement returns the sentence that says how an anomaly violates its guarantee.
+func Statement(a harness.Anomaly) string {
+	if len(a.Story) == 0 {
+		return ""
+	}
+	return a.Story[0]
+}
+
+// SummaryWithExample returns the [FindingSummary] of a finding, followed by the [Statement] of its
+// first violation.
+func SummaryWithExample(f harness.Finding) string {
+	summary := FindingSummary(f)
+	if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
+		return summary
+	}
+	return strings.TrimSpace(strings.Join(slices.Compact([]string{summary + ".", Statement(f.Anomalies[0])}), " "))
 }

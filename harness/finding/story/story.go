@@ -20,6 +20,23 @@ const valueCharsMax = 60
 // Time formats an offset from the start of the run.
 func Time(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
 
+// Duration formats a duration with three significant digits.
+func Duration(d time.Duration) string {
+	switch {
+	case d < time.Millisecond:
+		return fmt.Sprintf("%d µs", d.Microseconds())
+	case d < 10*time.Millisecond:
+		return fmt.Sprintf("%.2f ms", float64(d)/1e6)
+	case d < 100*time.Millisecond:
+		return fmt.Sprintf("%.1f ms", float64(d)/1e6)
+	case d < time.Second:
+		return fmt.Sprintf("%.0f ms", float64(d)/1e6)
+	case d < 100*time.Second:
+		return fmt.Sprintf("%.2f s", d.Seconds())
+	}
+	return d.Round(time.Second).String()
+}
+
 // With returns words followed by the quoted name, or "" if name is empty. An imported history may
 // have a single key without a name.
 func With(words, name string) string {
@@ -54,13 +71,22 @@ func Value(value string) string {
 	return fmt.Sprintf("%s#%08x", plaintext.QuoteIfNeeded(head), crc32.ChecksumIEEE([]byte(value)))
 }
 
-// Title returns a short description of an operation: "add e17", "put v3", "get".
+// Title returns the name of an operation: "add e17", "put v3", "get". Reads show a cart or
+// a counter by its id, so the title of its write has that id too: "add e17 as v28".
 func Title(op harness.Op) string {
 	switch {
-	case op.Action != "" && op.Element != "" && op.F != harness.ReplicaRead:
+	case op.F == harness.EarlierRead:
+		return "read of an earlier run's key"
+	case op.F == harness.ReplicaRead:
+		return "final read"
+	case op.Action != "" && op.Element != "" && valueWithIDPattern.MatchString(op.Value):
+		return op.Action + " " + Value(op.Element) + " as " + Value(op.Value)
+	case op.Action != "" && op.Element != "":
 		return op.Action + " " + Value(op.Element)
 	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
 		return op.Action + " " + Value(op.Value)
+	case op.F == harness.CAS && op.Value != "":
+		return "cas " + Value(op.Element) + " to " + Value(op.Value)
 	case op.F == harness.Put:
 		return "put " + Value(op.Value)
 	case op.IsOfElement():

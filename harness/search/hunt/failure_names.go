@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/finding/label"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -19,7 +19,7 @@ func GroupOf(f failure.Failure, first Example) Group {
 			Name: f.Name,
 		},
 		First:             first,
-		Problem:           strings.Join(label.ExplanationStart(f.Anomaly), "\n"),
+		Problem:           strings.Join(evidence.Explain(f.Anomaly), "\n"),
 		Caveat:            f.Caveat(),
 		MayHaveOtherCause: f.Unsure,
 		SameCauseAs:       f.ConsequenceOf,

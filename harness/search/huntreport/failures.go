@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
@@ -45,7 +44,7 @@ type namedFailure struct {
 	Name, Status string
 	FirstTime    bool     // it does not fail the hunt, but no earlier hunt has seen it
 	Reason       string   // why the list of known failures accepts it
-	Example      []string // what happened in its first run
+	Example      []string // what happened in its first run, see [evidence.Explain]
 	Evidence     string   // what the comparison with the baseline has shown
 	Frequency    string   // how often it occurred, or why it could not occur
 	Notes        []string
@@ -65,6 +64,9 @@ func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 // needsAction reports whether the failure keeps the hunt from passing.
 func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
 
+// statement returns the first line of the example, if there is one.
+func (f namedFailure) statement() []string { return f.Example[:min(1, len(f.Example))] }
+
 // summaryLine returns the title of a failure, with what the reader cannot do without. An old failure
 // needs no example, unless its name does not say what went wrong.
 func (f namedFailure) summaryLine() string {
@@ -76,11 +78,11 @@ func (f namedFailure) summaryLine() string {
 	var details []string
 	switch {
 	case f.Status == statusKnown:
-		details = slices.Concat(f.Example, f.Notes)
+		details = slices.Concat(f.statement(), f.Notes)
 	case f.needsAction() && f.group.Harm != "":
 		details = []string{f.group.Harm}
 	case f.needsAction(), failure.IsDegradation(f.Name):
-		details = f.Example
+		details = f.statement()
 	case f.Status == statusUndecided:
 		details = []string{f.Evidence}
 	}
@@ -101,7 +103,7 @@ func (f namedFailure) Title() string {
 
 // Message returns the title, what happened and how often, in one line.
 func (f namedFailure) Message() string {
-	sentences := slices.Concat([]string{f.Title() + "."}, f.Example, []string{
+	sentences := slices.Concat([]string{f.Title() + "."}, f.statement(), []string{
 		f.Evidence, f.Frequency, asSentence(story.With("also seen as: ", f.relatedNames())),
 	})
 	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
@@ -158,7 +160,7 @@ func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 	// exit has only the exit status, which many bugs share.
 	doubtful := g.What == "unexplained-exit" || p.failureSizeWarning(g) != ""
 	if g.Problem != "" && (f.Status != statusKnown || doubtful) {
-		f.Example = label.ExplanationStart(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Problem, "\n")})
+		f.Example = strings.Split(g.Problem, "\n")
 	}
 	return f
 }

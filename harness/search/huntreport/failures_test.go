@@ -376,7 +376,7 @@ func TestNewFailureBeginsWithItsHarm(t *testing.T) {
 	expectInOrder(t, huntOf("", res), "INVALID", "11 of 24 keys were lost (lost-write without faults)")
 }
 
-func TestResultWithManyFailuresFitsOnOneScreen(t *testing.T) {
+func TestResultWithManyFailuresStaysShort(t *testing.T) {
 	r := noisyHunt()
 	if urgent := (huntPage{r}).UrgentFailures(); len(urgent) != 1 || len(urgent[0].Related) != 14 {
 		t.Errorf("got %d cards, want one with all 15 names of the bug", len(urgent))

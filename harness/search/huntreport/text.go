@@ -15,7 +15,7 @@ import (
 	"cartwheel/internal/plaintext"
 )
 
-// Limits that keep the result of a hunt on one screen. The page has everything.
+// Limits that keep the text of a hunt short. The page has everything.
 const (
 	failureLinesMax = 6 // for the failures other than the first
 	remarkLinesMax  = 4
@@ -23,7 +23,7 @@ const (
 	relatedNamesMax = 4
 )
 
-// Text returns the result of a hunt as plain text. For real nodes it has the order of the page,
+// Text is the long form of [Screen]. For real nodes it has the order of the page,
 // but only the first failure in detail. It repeats the verdict at the end, where a terminal leaves the
 // reader.
 func Text(r hunt.Result) string {

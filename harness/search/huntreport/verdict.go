@@ -182,8 +182,16 @@ func (p huntPage) Next() string {
 func (p huntPage) totalRuns() int { return p.Tally.Seeds + p.Tally.Extra }
 
 // Scope returns lines that say how much a hunt on real nodes has tested, and against which baseline.
-// The first has the harm of the main failure, if the headline lacks it.
-func (p huntPage) Scope() (lines []string) {
+func (p huntPage) Scope() []string {
+	if p.Plan.Target != "" && p.Verdict == harness.Valid { // a pass is worth only as much as was tried
+		return slices.Concat(p.briefScope(), p.untestedLines(), p.gapLines())
+	}
+	return p.briefScope()
+}
+
+// briefScope is [huntPage.Scope] without what was not tried. Its first line has the harm of the
+// main failure, if the headline lacks it.
+func (p huntPage) briefScope() (lines []string) {
 	if p.Plan.Target == "" {
 		return nil
 	}
@@ -207,11 +215,7 @@ func (p huntPage) Scope() (lines []string) {
 		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
 	}
 
-	lines = append(lines, p.lastGoodCommitLines()...)
-	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
-		lines = slices.Concat(lines, p.untestedLines(), p.gapLines())
-	}
-	return lines
+	return append(lines, p.lastGoodCommitLines()...)
 }
 
 // lastGoodCommitLines says which commit is the last good one after the hunt, and why.
@@ -266,8 +270,10 @@ func (p huntPage) runCounts() string {
 }
 
 // Warnings returns what a reader must know before trusting the verdict, apart from the headline.
-func (p huntPage) Warnings() []string {
-	warnings := slices.Concat(p.Problems, p.uncheckedClaims(true))
+func (p huntPage) Warnings() []string { return p.warningsWith(p.uncheckedClaims(true)...) }
+
+func (p huntPage) warningsWith(uncheckedClaims ...string) []string {
+	warnings := slices.Concat(p.Problems, uncheckedClaims)
 	for _, g := range p.Groups {
 		if text := p.failureSizeWarning(g); text != "" {
 			warnings = append(warnings, "warning: "+g.Name+": "+text)

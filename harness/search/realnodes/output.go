@@ -73,8 +73,9 @@ func (h *Hunt) printFailures(e logEntry, earlier map[string]hunt.Group) {
 		case h.baseline != nil, g.SameCauseAs != "":
 			first = append(first, g.Name)
 		default:
+			statement, _, _ := strings.Cut(g.Problem, "\n")
 			h.Progressf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
-				strings.ReplaceAll(g.Problem, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+				statement, filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
 	}
 

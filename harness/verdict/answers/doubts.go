@@ -30,7 +30,7 @@ func Doubts(findings []harness.Finding, outline []harness.Op) (doubts doubt.List
 		if doubts == nil {
 			doubts.Add(doubt.DoubtfulAnswer,
 				"a possible violation ("+anomalykind.Singular(a.Kind)+") depends on what an answer of the store means",
-				"as cartwheel has read the answers: "+strings.Join(label.ExplanationStart(a), " "))
+				"as cartwheel has read the answers: "+label.Statement(a))
 		}
 
 		// Checkers often ask about the same answer, with different examples.

@@ -90,7 +90,7 @@ func withoutKinds(f harness.Finding, isRemoved func(kind string) bool) harness.F
 
 	f.Anomalies, f.Counts = kept, maps.Clone(f.Counts)
 	maps.DeleteFunc(f.Counts, func(kind string, _ int) bool { return isRemoved(kind) })
-	f.Summary = strings.Join(label.ExplanationStart(kept[0]), " ")
+	f.Summary = label.Statement(kept[0])
 	return f
 }
 

@@ -176,7 +176,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 				`0 invoke append "b"`, `1 invoke append "c"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "acb"`),
 		},
 		{
-			name: "text that is appended twice", verdict: invalid, want: "appended b",
+			name: "text that is appended twice", verdict: invalid, want: "append b",
 			text: formatEDN(`0 invoke append "b"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "bb"`),
 		},
 		{

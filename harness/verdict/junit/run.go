@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
+	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
 
@@ -28,8 +29,8 @@ func WriteRun(w io.Writer, res harness.Result) error {
 		var lines []string
 		for _, a := range f.Anomalies {
 			lines = append(lines, fmt.Sprintf("%s, %s:", a.Kind, plaintext.Line(cmp.Or(a.Site, "key "+a.Key))))
-			for _, line := range a.Story {
-				lines = append(lines, "  "+plaintext.Line(line))
+			for _, line := range evidence.Explain(a) {
+				lines = append(lines, "  "+line)
 			}
 		}
 		for _, w := range f.Warnings {
@@ -38,7 +39,7 @@ func WriteRun(w io.Writer, res harness.Result) error {
 		if outcome := label.FindingOutcome(f); outcome != string(f.Verdict) {
 			s.Add(f.Checker, outcome, f.Summary, strings.Join(lines, "\n"))
 		} else if f.Verdict == harness.Invalid {
-			add(f.Checker, f.Verdict, label.SummaryWithExplanation(f), lines)
+			add(f.Checker, f.Verdict, label.SummaryWithExample(f), lines)
 		} else {
 			add(f.Checker, f.Verdict, f.Summary, lines)
 		}
