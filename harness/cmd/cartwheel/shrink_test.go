@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,6 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 
 	for _, want := range []string{
 		"not-linearizable",
-		"to:     2 operations by 2 clients on 1 key, 0 faults, 3 nodes",
 		"no single part can be removed",
 		"repeat: bin/cartwheel shrink --budget 0s ",
 	} {
@@ -37,6 +37,12 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 		}
 	}
 
+	// With R=W=1 a slow message is enough for a stale read. So whether the last fault can be removed
+	// depends on the latencies, which change with any disk access or message of the store.
+	smallest := regexp.MustCompile(`to: +2 operations by 2 clients on 1 key, (0 faults|1 fault), 3 nodes`)
+	if !smallest.MatchString(out) {
+		t.Errorf("want %q in:\n%s", smallest, out)
+	}
 	if !strings.Contains(stderr, "operations by 4 clients") {
 		t.Errorf("no progress was shown:\n%s", stderr)
 	}
