@@ -88,7 +88,8 @@ func checkSiblingOrigins(k *index.Key, c *finding.Collector, a *index.Answer, do
 		switch {
 		case s == index.Ambiguous:
 		case s == index.None:
-			c.Add(Phantom, 0, func() harness.Anomaly {
+			// The first is the best example, because repair may have spread it to the later ones.
+			c.Add(Phantom, int(a.Done), func() harness.Anomaly {
 				return explainInvalidSibling(
 					k,
 					a,

@@ -183,7 +183,7 @@ func (c *collection) checkPhantomAndFuture(found *finding.Collector) {
 			a, ok := c.adds[e]
 			switch {
 			case !ok, a.Done.Kind == harness.Fail:
-				found.Add(PhantomElement, 0, func() harness.Anomaly {
+				found.Add(PhantomElement, r.Done.Index, func() harness.Anomaly {
 					return c.explainUnexpectedElement(
 						r,
 						e,

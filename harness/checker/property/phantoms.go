@@ -83,7 +83,11 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 				continue
 			}
 
-			found.AddAt(kind, len(r.shown), r.done.Index, func() harness.Anomaly {
+			rank := len(r.shown)
+			if kind == p.unwritten { // repair may have spread the first such value to the later reads
+				rank = r.done.Index
+			}
+			found.AddAt(kind, rank, r.done.Index, func() harness.Anomaly {
 				a := harness.Anomaly{Key: k.name, Element: value, Ops: lineIndices(r), Story: []string{
 					fmt.Sprintf("%s of key %s showed %s at %s, %s.",
 						story.Subject(*r.inv), k.name, story.Value(value), story.Time(r.end), why),
