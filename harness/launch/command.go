@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch/option"
 	"cartwheel/internal/plaintext"
@@ -60,6 +61,9 @@ func (j Job) Arguments() []string {
 	}
 	if j.hasDefaultTarget() {
 		t.Target = ""
+		if !Simulated(j.Cluster) && DefaultTargetFile(j.Dir) != "" {
+			t.Target = harness.ReferenceStoreName
+		}
 	}
 	if t.Concurrency == usual.DefaultConcurrency(t) {
 		t.Concurrency = 0

@@ -42,8 +42,6 @@ type Screen struct {
 	Closing  []string // lines that the example and the notes must leave room for, such as advice
 	Report   string   // the path of the page
 	Commands []Command
-	// LinesBelow is the number of lines that the caller prints after the screen.
-	LinesBelow int
 }
 
 // A Command is a shell command that a report offers.
@@ -95,7 +93,7 @@ func (s Screen) Write(w io.Writer) error {
 		tail = append(tail, c.fold()...)
 	}
 
-	room := ScreenLines - s.LinesBelow - len(head) - height(tail)
+	room := ScreenLines - len(head) - height(tail)
 	notes := wrapTexts("  ", s.Notes...)
 	example := fitLines(wrapTexts("  ", s.Example...), room-min(height(notes), noteLinesMin))
 	notes = fitLines(notes, room-height(example))

@@ -32,14 +32,13 @@ func TestScreenKeepsItsSizeWhateverItsTexts(t *testing.T) {
 		s := Screen{
 			Verdict: "INVALID", Headline: text.Draw(t, "headline"), Report: "results/1/index.html",
 			Example: texts.Draw(t, "example"), Notes: texts.Draw(t, "notes"), Closing: texts.Draw(t, "closing"),
-			Commands:   slices.Repeat([]Command{command}, rapid.IntRange(0, 5).Draw(t, "commands")),
-			LinesBelow: rapid.IntRange(0, 2).Draw(t, "below"),
+			Commands: slices.Repeat([]Command{command}, rapid.IntRange(0, 5).Draw(t, "commands")),
 		}
 
 		got := screenText(t, s)
 		lines := strings.Split(strings.TrimSuffix(got, "\n"), "\n")
 		isTooWide := func(line string) bool { return utf8.RuneCountInString(line) > 120 }
-		if len(lines)+s.LinesBelow > 30 || slices.ContainsFunc(lines, isTooWide) {
+		if len(lines) > 30 || slices.ContainsFunc(lines, isTooWide) {
 			t.Fatalf("got %d lines, want at most 30 of 120 columns:\n%s", len(lines), got)
 		}
 		if !strings.HasPrefix(got, "INVALID:") || !strings.Contains(got, "\nreport: ") ||

@@ -65,7 +65,7 @@ failures, which hunts read too. With that entry the rule counts as accepted.
 
 Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
 the address of the store.`,
-		Example: `  cartwheel client check --target cartwheel.yaml
+		Example: `  cartwheel client check
   cartwheel client check --target s3 --nodes-at n1=127.0.0.1:9000
   cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
@@ -81,6 +81,9 @@ the address of the store.`,
 				return fmt.Errorf("%w: give only one of COMMAND and --client, and one of --at and --nodes-at", errUsage)
 			}
 
+			if err := useDefaultTargetFile(c.Flags(), len(args) > 0 || j.Client != ""); err != nil {
+				return err
+			}
 			if len(storeFlagsOf(j.Test)) > 0 {
 				if len(listings) > 0 || claims.TTLGranularity != 0 {
 					return fmt.Errorf("%w: --listings and --ttl-granularity go only with COMMAND and --at: "+

@@ -1,26 +1,22 @@
 package main
 
 import (
-	"cmp"
-	"os"
 	"slices"
 
-	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
-	"cartwheel/harness/target/scaffold"
-	"cartwheel/internal/plaintext"
+	"cartwheel/harness/launch"
 )
 
-// noteUnusedTargetFile says that a command tests the reference store, if no flag chooses a store
-// and the working directory has a target file. Users expect that file to be read.
-func (a *app) noteUnusedTargetFile(c *cobra.Command) {
-	choosesStore := slices.ContainsFunc(flagsImplyingRealNodes, c.Flags().Changed)
-	if _, err := os.Stat(scaffold.TargetFile); err != nil || choosesStore {
-		return
-	}
+// flagsNamingNodes are the flags that say which nodes to test, without a target.
+var flagsNamingNodes = []string{"compose", "attach", "nodes-at", "ssh", "image", "at"}
 
-	a.linesBelowScreen = 2
-	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
-	a.print("note: this is a %s of cartwheel's reference store, not of your store. To test yours:\n  %s %s --target %s",
-		c.Name(), program, c.Name(), scaffold.TargetFile)
+// useDefaultTargetFile sets --target to the target file of the working directory, unless the flags
+// choose another store. Flags that name nodes do so only together with a client.
+func useDefaultTargetFile(f *pflag.FlagSet, hasClient bool) error {
+	file := launch.DefaultTargetFile(".")
+	if file == "" || f.Changed("target") || hasClient && slices.ContainsFunc(flagsNamingNodes, f.Changed) {
+		return nil
+	}
+	return f.Set("target", file)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -28,6 +29,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		Args:  withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if hosts.SSH+hosts.SSHConfig+hosts.Target != "" {
+				hosts.Target = cmp.Or(hosts.Target, launch.DefaultTargetFile("."))
 				hosts.Port, hosts.Attach = at.port, at.selectors
 				return a.printHostPlan(c.Context(), hosts)
 			}

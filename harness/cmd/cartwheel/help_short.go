@@ -19,22 +19,22 @@ type shortHelp struct {
 }
 
 const targetUsage = `your target file, which "cartwheel init" writes, or a store from ` +
-	`"cartwheel targets" (default: the reference store)`
+	`"cartwheel targets" (default: cartwheel.yaml, or else the reference store)`
 
 const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
 	"linearizable; see docs/guides/GUARANTEES.md (default: the target's)"
 
 const targetNote = `
 
-Name your store with --target cartwheel.yaml, the file that "cartwheel init" writes, or with
---compose or --attach. To leave out the flag, set CARTWHEEL_TARGET=cartwheel.yaml.`
+The store is the one in cartwheel.yaml, the file that "cartwheel init" writes. --target chooses
+another one.`
 
 var shortHelps = map[string]shortHelp{
 	"test": {
 		text: `Starts a store, runs concurrent clients against it while it injects faults, and checks the
 history against the store's consistency model. The report is results/latest/index.html.` + targetNote,
-		examples: `  cartwheel test --target cartwheel.yaml
-  cartwheel test --target cartwheel.yaml --workload unique --nemesis partition,power
+		examples: `  cartwheel test
+  cartwheel test --workload unique --nemesis partition,power
   cartwheel test --target etcd --nemesis kill`,
 		flags: "target compose attach client promises set workload nemesis time rate seed count " +
 			"startup settle results",
@@ -50,9 +50,9 @@ history against the store's consistency model. The report is results/latest/inde
 		text: `Tests a store with all workloads and faults that it supports, until the budget is used up. It
 names each failure, shrinks the new ones, and writes one page. Known failures do not fail it.
 If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.` + targetNote,
-		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
-  cartwheel hunt --target cartwheel.yaml --baseline main --budget 10m --deadline 40m
-  cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
+		examples: `  cartwheel hunt --budget 10m
+  cartwheel hunt --baseline main --budget 10m --deadline 40m
+  cartwheel hunt --nemesis all,-clock --state hunt.json`,
 		flags: "target compose attach client promises budget deadline workload nemesis baseline known " +
 			"state fail-fast workers junit results",
 		flagUsageOverrides: map[string]string{

@@ -62,7 +62,8 @@ regression. Far more errors are a regression too. The replays of a possible regr
 the budget, for --overtime; if they do not decide, the result is unknown. "--baseline last-good"
 compares with the last commit that passed, which --state remembers.
 
-Without --target, --compose or --attach it searches the reference store, as "cartwheel sim" does.
+Without --target, --compose or --attach it reads cartwheel.yaml in the working directory. Without that
+file, or with --cluster sim, it searches the reference store, as "cartwheel sim" does.
 
 The budget ends only the load of the last run, which then still waits for the store. With --deadline
 the hunt has written its verdict and cleaned up by that time. A run that it has to stop is unknown.
@@ -70,7 +71,7 @@ the hunt has written its verdict and cleaned up by that time. A run that it has 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
 With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.`,
-		Example: `  cartwheel hunt --target cartwheel.yaml --budget 10m --baseline main
+		Example: `  cartwheel hunt --budget 10m --baseline main
   cartwheel hunt --target redis --budget 30m
   cartwheel hunt --attach my-compose-project --client ./client.py --budget 2h
   cartwheel hunt --seeds 1000
@@ -87,9 +88,6 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 			if err := errors.Join(a.prepareSearch(c, s), h.validateAndSetDefaults(c.Flags())); err != nil {
 				return err
 			}
-
-			a.noteUnusedTargetFile(c)
-			defer a.noteUnusedTargetFile(c) // again, below the verdict
 
 			switch {
 			case h.jobParts != "":

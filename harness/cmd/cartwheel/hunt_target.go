@@ -62,6 +62,10 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool {
 		return !simulated && slices.Contains(flagsImplyingRealNodes, g.Name)
 	})
+	if !simulated && err == nil {
+		client, _ := a.lookupEnv("CARTWHEEL_CLIENT")
+		err = useDefaultTargetFile(f, f.Changed("client") || client != "")
+	}
 	if real = slices.ContainsFunc(flagsImplyingRealNodes, f.Changed); real && err == nil {
 		err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool { return !isSimulationOnlyFlag(g) })
 	}

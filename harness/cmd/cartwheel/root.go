@@ -43,15 +43,15 @@ const (
 
 // An app is what all commands share. Results go to out, progress and errors to err.
 type app struct {
-	lookupEnv        func(string) (string, bool) // reads environment variables
-	out              io.Writer
-	err              io.Writer
-	verdict          harness.Verdict    // set by commands that check a history
-	ci               ciOutput           // set by those that also write results for CI systems
-	k8s              kubernetes.Options // set by those that use Kubernetes
-	verbose          bool               // print the whole result, and not only one screen
-	linesBelowScreen int                // that the command will print after its result
-	showMeasurements bool               // print measurements for benchmarks
+	lookupEnv func(string) (string, bool) // reads environment variables
+	out       io.Writer
+	err       io.Writer
+	verdict   harness.Verdict    // set by commands that check a history
+	ci        ciOutput           // set by those that also write results for CI systems
+	k8s       kubernetes.Options // set by those that use Kubernetes
+	verbose   bool               // print the whole result, and not only one screen
+
+	showMeasurements bool // print measurements for benchmarks
 }
 
 // errUsage marks wrong arguments.
@@ -124,10 +124,10 @@ consistency model.
 
 To test your store, run these commands in its repository. Each prints the next step.
 
-  cartwheel init                                        # writes cartwheel.yaml; review it
-  cartwheel client check --target cartwheel.yaml        # checks that requests reach your store
-  cartwheel test --target cartwheel.yaml                # one run, under partitions
-  cartwheel hunt --target cartwheel.yaml --budget 10m   # many runs, with all kinds of fault
+  cartwheel init                # writes cartwheel.yaml; review it
+  cartwheel client check        # checks that requests reach your store
+  cartwheel test                # one run, under partitions
+  cartwheel hunt --budget 10m   # many runs, with all kinds of fault
 
 To try cartwheel without a store or Docker, run "cartwheel test --cluster sim". It tests the
 included reference store in deterministic simulation.

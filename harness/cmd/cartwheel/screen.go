@@ -29,7 +29,7 @@ func (a *app) printResult(res harness.Result, closing []string, next ...report.C
 	if res.Verdict != harness.Valid && res.Plan.Repeat != "" {
 		s.Commands = []report.Command{{Purpose: "repeat", Line: res.Plan.Repeat}}
 	}
-	s.Closing, s.Commands, s.LinesBelow = append(s.Closing, closing...), append(s.Commands, next...), a.linesBelowScreen
+	s.Closing, s.Commands = append(s.Closing, closing...), append(s.Commands, next...)
 	return s.Write(a.out)
 }
 
@@ -42,7 +42,7 @@ func (a *app) printHuntResult(r hunt.Result) error {
 		return nil
 	}
 
-	s.Closing, s.LinesBelow = append(s.Closing, next...), a.linesBelowScreen
+	s.Closing = append(s.Closing, next...)
 	return s.Write(a.out)
 }
 

@@ -43,22 +43,23 @@ faults. Then it heals all faults, reads the final state from every node, and che
 history against the store's consistency model. The report is written to results/latest.
 
 --target chooses the store: your own, described in a YAML file (docs/reference/TARGET-FILES.md), or
-one that "cartwheel targets" lists. The default is the reference store, a Dynamo-style store that
-is part of this project.
+one that "cartwheel targets" lists. The default is cartwheel.yaml in the working directory. Without
+that file, or with --cluster sim, it is the reference store, a Dynamo-style store that is part of
+this project.
 
 ` + workloadsHelp() + `
 
 Press Ctrl-C once to end the load early: the run heals its faults, waits for the store, reads the
 final state and checks it. Press it again to skip the final reads. A third Ctrl-C quits at once;
 "cartwheel clean" then removes what is left.`,
-		Example: `  cartwheel test --target cartwheel.yaml --workload set
+		Example: `  cartwheel test --workload set
   cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --compose compose.yaml --client ./client.py --nemesis partition,power
   cartwheel test --attach my-compose-project --client ./client.py --nemesis partition,pause
   cartwheel test --attach k8s:shop/statefulset/etcd --target etcd --nemesis partition,kill
   cartwheel test --nodes-at n1=10.0.0.1:6379,n2=10.0.0.2:6379 --target redis --nemesis none
 
-  cartwheel test --workload cart --nemesis partition --time 30s     # the reference store
+  cartwheel test --target cartwheel --workload cart --time 30s      # the reference store
   cartwheel test --cluster sim --workload register --seed 7         # simulated, without Docker
   cartwheel test --schedule results/latest/schedule.json --seed 7   # the same faults again`,
 		Args: withUsageError(func(c *cobra.Command, args []string) error {
@@ -76,6 +77,11 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 			if err := refuseZeroFlags(c.Flags(), "count"); err != nil {
 				return err
 			}
+			if choosesReferenceStore := launch.Simulated(j.Cluster) || mutant+j.Overlay != ""; !choosesReferenceStore {
+				if err := useDefaultTargetFile(c.Flags(), j.Client != ""); err != nil {
+					return err
+				}
+			}
 			runflags.SetDependentDefaults(c.Flags(), &j)
 
 			if grpc {
@@ -84,9 +90,6 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 				}
 				j.Cluster = sim.BackendGRPC
 			}
-
-			a.noteUnusedTargetFile(c)
-			defer a.noteUnusedTargetFile(c) // again, below the verdict
 
 			switch {
 			case count > 1 && mutant != "":
