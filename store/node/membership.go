@@ -50,7 +50,9 @@ func (n *Node) openMembership() error {
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
 	n.members.self = n.config.selfIn(h)
-	guard := membership.Guard{Self: n.members.self, ClusterName: n.config.ClusterName, Disk: n.disk, Ask: n.askAboutDisks}
+	guard := membership.Guard{
+		Self: n.members.self, ClusterName: n.config.ClusterName, Disk: n.disk, Ask: n.askAboutDisks,
+	}
 	keeper.Watch(guard)
 	if err := n.admitDisk(context.Background(), guard, h); err != nil {
 		return err

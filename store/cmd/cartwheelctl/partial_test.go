@@ -108,7 +108,8 @@ func TestLargeValueIsNotWritten(t *testing.T) {
 func TestNodeOfAnotherClusterGetsNoCommand(t *testing.T) {
 	flags := startCluster(t)
 	server := flags[len(flags)-1]
-	query := onlyInCluster(client.Layout{Cluster: 1}, new(client.Status), func(context.Context, *client.Admin) (any, error) {
+	other := client.Layout{Cluster: 1}
+	query := onlyInCluster(other, new(client.Status), func(context.Context, *client.Admin) (any, error) {
 		t.Error("the command was sent")
 		return nil, nil
 	})
