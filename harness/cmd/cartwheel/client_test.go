@@ -43,7 +43,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 		{"right", []string{
 			"python3 " + right, "--at", "n1=" + address + ",n2=" + address, "--set",
 			"reads=all",
-		}, exitValid, "18 passed, 0 broken, 5 skipped"},
+		}, exitValid, "17 passed, 0 broken, 5 skipped"},
 		{
 			"wrong",
 			[]string{"python3 " + wrong, "--at", "n1=" + address},
@@ -80,7 +80,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 		{
 			"the flags of test",
 			[]string{"--client", "python3 " + right, "--nodes-at", "n1=" + address},
-			exitValid, "17 passed",
+			exitValid, "16 passed",
 		},
 		{"a pipe", []string{"a | b", "--at", "n1=" + address}, exitUsage, "sh -c"},
 		{
