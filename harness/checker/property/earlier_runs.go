@@ -77,11 +77,13 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 			return op.Kind != harness.OK
 		})
 		if len(answers) == 0 && failedPersistently(reads[key], readers()) {
-			found.Add(UnreadableKey, 0, func() harness.Anomaly { return explainEarlierRunKey(reads[key][:1]) })
+			found.Add(UnreadableKey, 0, func() harness.Anomaly {
+				return explainEarlierRunKey(UnreadableKey, reads[key][:1])
+			})
 		} else if len(answers) == 0 {
 			unread = append(unread, reads[key][0])
 		} else if kind, wrong := e.classify(answers); kind != "" {
-			found.Add(kind, 0, func() harness.Anomaly { return explainEarlierRunKey(wrong) })
+			found.Add(kind, 0, func() harness.Anomaly { return explainEarlierRunKey(kind, wrong) })
 		}
 	}
 
@@ -168,7 +170,7 @@ func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong [
 	return "", nil
 }
 
-func explainEarlierRunKey(wrong []harness.Op) harness.Anomaly {
+func explainEarlierRunKey(kind string, wrong []harness.Op) harness.Anomaly {
 	first := wrong[0]
 	a := harness.Anomaly{Key: first.Key, Element: first.Value, Story: []string{fmt.Sprintf(
 		"The earlier run with seed %s wrote %s to key %s, and every node showed it then. "+
@@ -177,6 +179,9 @@ func explainEarlierRunKey(wrong []harness.Op) harness.Anomaly {
 	if first.Action == harness.Delete {
 		a.Story[0] = fmt.Sprintf("The earlier run with seed %s deleted key %s at its end, and no "+
 			"node showed it afterwards. Later reads show it again.", first.Element, first.Key)
+	}
+	if kind == causality.Phantom { // its element would be taken for what was read, and looked up in this run
+		a.Element = ""
 	}
 
 	for _, op := range wrong {
