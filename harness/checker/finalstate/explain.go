@@ -68,7 +68,7 @@ func (k Key[R, W]) DescribeLacking(lacking []R) string {
 	case len(lacking) == len(k.Reads):
 		return "no read through " + nodes + " shows it"
 	case len(k.UnsteadyNodes()) > 0:
-		return "only some reads show it"
+		return "some reads do not show it"
 	}
 	return "reads through " + nodes + " do not show it"
 }

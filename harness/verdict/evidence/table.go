@@ -33,6 +33,7 @@ type row struct {
 	harness.EvidenceRow
 	importance importance
 	isNodeRead bool
+	changes    int // of a node's read, see [builder.countAnswerChanges]
 	nodes      []harness.NodeID
 }
 
@@ -198,20 +199,44 @@ func (b builder) endOfEvidence() (end time.Duration) {
 	return end
 }
 
-// lastNodeReads returns what the nodes showed in the end, unless the checker has named that: each
-// node's last final read, and its own copy before the final reads could repair it.
+// lastNodeReads returns what the nodes showed in the end, unless the checker has named that answer:
+// each node's last final read, and its own copy before the final reads could repair it.
 func (b builder) lastNodeReads() (reads []calls.Call) {
-	afterLoad := func(c calls.Call) bool { return isNodeRead(c.Inv) && c.Inv.Phase != harness.Load }
 	hasFinalReads := false
 	for _, c := range b.ofKey {
 		hasFinalReads = hasFinalReads || c.Inv.F == harness.ReplicaRead
-		isSameRead := func(r calls.Call) bool { return afterLoad(r) && r.Inv.F == c.Inv.F && r.Inv.Node == c.Inv.Node }
-		if !afterLoad(c) || hasFinalReads && c.Inv.F == harness.GetLocal || slices.ContainsFunc(b.named, isSameRead) {
-			continue
+		if isNodeReadAfterLoad(c) && !(hasFinalReads && c.Inv.F == harness.GetLocal) {
+			reads = append(slices.DeleteFunc(reads, func(r calls.Call) bool { return isSameNodeRead(r, c) }), c)
 		}
-		reads = append(slices.DeleteFunc(reads, isSameRead), c)
 	}
-	return reads
+
+	return slices.DeleteFunc(reads, func(last calls.Call) bool {
+		for _, c := range slices.Backward(b.named) {
+			if isSameNodeRead(c, last) {
+				return c.Inv.Index >= last.Inv.Index ||
+					c.Done.Kind == last.Done.Kind && FormatResponse(*c.Done) == FormatResponse(*last.Done)
+			}
+		}
+		return false
+	})
+}
+
+func isNodeReadAfterLoad(c calls.Call) bool { return isNodeRead(c.Inv) && c.Inv.Phase != harness.Load }
+
+// isSameNodeRead reports whether both requests come after the load, and ask one node in one way.
+func isSameNodeRead(a, b calls.Call) bool {
+	return isNodeReadAfterLoad(a) && isNodeReadAfterLoad(b) && a.Inv.F == b.Inv.F && a.Inv.Node == b.Inv.Node
+}
+
+// countAnswerChanges returns how often the answer of a read's node had changed, up to that read.
+func (b builder) countAnswerChanges(read calls.Call) int {
+	var answers []string
+	for _, c := range b.ofKey {
+		if c.Inv.Index <= read.Inv.Index && isSameNodeRead(c, read) && c.Done.Kind == harness.OK {
+			answers = append(answers, FormatResponse(*c.Done))
+		}
+	}
+	return max(len(slices.Compact(answers))-1, 0)
 }
 
 // faultRows returns the start and the end of each fault that the checker suspects, or that was
@@ -246,7 +271,8 @@ func (b builder) faultRows(faults []harness.FaultRecord) (rows []row) {
 	return rows
 }
 
-// mergeNodeReads gives equal reads of several nodes one row, unless something came between them.
+// mergeNodeReads gives equal reads of several nodes one row, unless something came between them. A
+// row has the time of its first read, so a node that came to the answer later gets another row.
 func mergeNodeReads(rows []row) (merged []row) {
 	from := 0 // the first of the reads that follow each other
 	for _, r := range rows {
@@ -256,7 +282,9 @@ func mergeNodeReads(rows []row) (merged []row) {
 			continue
 		}
 
-		i := slices.IndexFunc(merged[from:], func(m row) bool { return m.What == r.What && m.Result == r.Result })
+		i := slices.IndexFunc(merged[from:], func(m row) bool {
+			return m.What == r.What && m.Result == r.Result && m.changes == r.changes
+		})
 		if i < 0 {
 			merged = append(merged, r)
 			continue

@@ -178,3 +178,21 @@ func TestAnomalyWithoutRequestsOrFaultsHasNoTable(t *testing.T) {
 		t.Errorf("got %+v, want no table", a.Table)
 	}
 }
+
+// n1 shows b only in the second round, and n3 then shows it no longer.
+func TestTableKeepsTheRoundsOfFinalReadsApart(t *testing.T) {
+	var s script
+	s.readNode(harness.ReplicaRead, "n1", "a")
+	named := []int{s.readNode(harness.ReplicaRead, "n2", "a"), s.readNode(harness.ReplicaRead, "n3", "b")}
+	s.readNode(harness.ReplicaRead, "n1", "b")
+	s.readNode(harness.ReplicaRead, "n2", "b")
+	s.readNode(harness.ReplicaRead, "n3", "c")
+
+	var got []string
+	for _, r := range s.withTable(harness.Anomaly{Ops: named}).Table.Rows {
+		got = append(got, r.Nodes+": "+r.Result)
+	}
+	if diff := cmp.Diff([]string{"n2: a", "n3: b", "n1 n2: b", "n3: c"}, got); diff != "" {
+		t.Errorf("rows (-want +got):\n%s", diff)
+	}
+}
