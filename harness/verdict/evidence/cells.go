@@ -40,7 +40,10 @@ func Request(inv harness.Op) harness.Op {
 func (b builder) requestRow(c calls.Call, i importance) row {
 	inv := Request(*c.Inv)
 	r := row{importance: i, isNodeRead: isNodeRead(c.Inv), Op: inv.Index, Start: inv.Time, What: story.Title(inv)}
-	r.Result, r.changes = b.describeResult(inv, *c.Done), b.countAnswerChanges(c)
+	r.Result = b.describeResult(inv, *c.Done)
+	if r.isNodeRead {
+		r.changes = b.countAnswerChanges(c)
+	}
 	if c.Completed() && inv.F != harness.ReplicaRead { // a final read may have been fetched ahead
 		r.Took = c.Latency()
 	}
