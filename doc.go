@@ -15,6 +15,6 @@
 //
 // Fault injection needs a cluster that controls the nodes. Embed the cluster of [At] in your own
 // type, and add the methods of [harness.Pauser], [harness.Killer] or [harness.Partitioner].
-// docs/guides/GO-TEST.md explains the rest, and docs/ARCHITECTURE.md the structure of this
-// repository.
+// docs/guides/SCENARIOS.md#run-from-go-test explains the rest, and docs/ARCHITECTURE.md the
+// structure of this repository.
 package cartwheel

@@ -14,7 +14,7 @@ import (
 )
 
 // A Kind describes a kind of fault. Command lines, plans, error messages and the table in
-// docs/dev/FAULTS.md are derived from it.
+// docs/reference/FAULTS.md are derived from it.
 type Kind struct {
 	Name string // on command lines, in schedules and in reports: "clock"
 	// Faults are its named faults. Seeds select them by position, so a new one must come last and

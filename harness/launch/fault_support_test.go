@@ -48,32 +48,32 @@ var supportRows = []supportRow{
 	{kind: nemesis.PauseKind, notes: notes{overSSH: "with `find`"}},
 	{kind: nemesis.KillKind, notes: notes{overSSH: "with `find` and `start`"}},
 	{
-		kind: nemesis.KillKind, title: "[`--upgrade-from`](../reference/FAULTS.md#upgrades)",
+		kind: nemesis.KillKind, title: "[`--upgrade-from`](#upgrades)",
 		proof: "each node's image; operations while versions were mixed",
 		notes: notes{no, "a new container on the same volume", withData, no, no, no, no},
 	},
 	{
-		kind: nemesis.ClockKind, title: "[`clock`](../reference/FAULTS.md#clock-skew)",
+		kind: nemesis.ClockKind, title: "[`clock`](#clock-skew)",
 		notes: notes{inOurPods: "a file that its clock follows", overSSH: "with `find`"},
 	},
 	{
-		kind: nemesis.PowerKind, title: "[`power`](../reference/FAULTS.md#power-loss)",
+		kind: nemesis.PowerKind, title: "[`power`](#power-loss)",
 		notes: notes{inTheirContainers: withData},
 	},
 	{
-		kind: nemesis.CrashKind, title: "[`crash`](../reference/FAULTS.md#crash-points)",
+		kind: nemesis.CrashKind, title: "[`crash`](#crash-points)",
 		notes: notes{whenAttached: "by name, without power loss"},
 	},
 	{
-		kind: nemesis.StallKind, title: "[`stall`](../reference/FAULTS.md#thread-stalls)",
+		kind: nemesis.StallKind, title: "[`stall`](#thread-stalls)",
 		notes: notes{whenAttached: "by name"},
 	},
 	{
-		kind: nemesis.DiskKind, title: "[`disk`, slow or failing](../reference/FAULTS.md#slow-and-failing-disks)",
+		kind: nemesis.DiskKind, title: "[`disk`, slow or failing](#slow-and-failing-disks)",
 		notes: notes{inOurContainers: "ptrace", whenAttached: "`slow`; others " + onRequest},
 	},
 	{
-		kind: nemesis.DiskKind, title: "[`disk`, damaged files](../reference/FAULTS.md#damaged-files)",
+		kind: nemesis.DiskKind, title: "[`disk`, damaged files](#damaged-files)",
 		proof: "file, offset, hashes before and after",
 		notes: notes{
 			inOurContainers: "a container that shares the volume", inTheirContainers: withData,
@@ -81,21 +81,21 @@ var supportRows = []supportRow{
 		},
 	},
 	{
-		kind: nemesis.DiskKind, title: "[`disk=rollback`, `disk=wipe`](../reference/FAULTS.md#restored-and-wiped-disks)",
+		kind: nemesis.DiskKind, title: "[`disk=rollback`, `disk=wipe`](#restored-and-wiped-disks)",
 		proof: "hashes of the directory; the number of files deleted",
 		notes: notes{"a simulated disk", "a container that shares the volume", withData, onRequest, no},
 	},
 	{
-		kind: nemesis.MembershipKind, title: "[`membership`](../reference/FAULTS.md#membership-changes)",
+		kind: nemesis.MembershipKind, title: "[`membership`](#membership-changes)",
 		notes: notes{inSimulation: "simulated machines", inTheirContainers: "with `membership`"},
 	},
 	{
-		kind: nemesis.OperatorKind, title: "[`operator`](../reference/TARGET-FILES.md#hooks)",
+		kind: nemesis.OperatorKind, title: "[`operator`](TARGET-FILES.md#hooks)",
 		proof: "what the node reports; a hook's output",
 		notes: notes{"the admin API", "the admin API", "with `hooks`", "with `hooks`", "", no, "with `hooks`"},
 	},
 	{
-		kind: nemesis.OperatorKind, title: "[a script](../reference/FAULTS.md#fault-scripts)",
+		kind: nemesis.OperatorKind, title: "[a script](#fault-scripts)",
 		proof: "its `verify` step", notes: notes{no, "yes", "", "", no, no},
 	},
 }

@@ -12,11 +12,11 @@ import (
 	"cartwheel/nemesis"
 )
 
-var rewriteDocs = flag.Bool("rewrite", false, "regenerate the table in docs/dev/FAULTS.md")
+var rewriteDocs = flag.Bool("rewrite", false, "regenerate the table in docs/reference/FAULTS.md")
 
-const faultsFile = "../../docs/dev/FAULTS.md"
+const faultsFile = "../../docs/reference/FAULTS.md"
 
-// The tables in docs/dev/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
+// The tables in docs/reference/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
 func TestGoldenFaults(t *testing.T) {
 	text, err := os.ReadFile(faultsFile)
 	if err != nil {

@@ -29,7 +29,7 @@ func addRoleFaultCoverage(res *harness.Result) {
 	switch holders := layout.DataRoles(); {
 	case len(layout.DataOutside) > 0:
 		reason = "the services with data are not nodes (" + strings.Join(layout.DataOutside, ", ") +
-			"): state roles in the target file, see docs/reference/ROLES.md"
+			"): state roles in the target file, see docs/reference/COMPOSE.md#roles"
 		res.Claims = append(res.Claims, claim.NotExercised("faults on services with data", reason))
 	case len(holders) > 0 && !reachedData:
 		reason = "the role " + holders[0].Name + " holds data: " + adviceForMissedRole

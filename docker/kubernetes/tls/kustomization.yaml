@@ -1,4 +1,5 @@
-# The base deployment with TLS. It needs the secret cartwheel-tls: see docs/store/KUBERNETES.md.
+# The base deployment with TLS. It needs the secret cartwheel-tls:
+# see docs/store/OPERATIONS.md#kubernetes.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [../base]

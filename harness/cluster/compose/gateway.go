@@ -94,7 +94,7 @@ func (f *File) looksLikeGatewayOf(gateway, other types.ServiceConfig) bool {
 func (f *File) possibleGatewayNotes() []string {
 	if others := f.registeringServices(f.nodes, f.roles); len(others) > 0 {
 		return []string{"no fault hits " + strings.Join(others, ", ") + ", which may hold the store's data: " +
-			"state roles for all its services in the target file, see docs/reference/ROLES.md"}
+			"state roles for all its services in the target file, see docs/reference/COMPOSE.md#roles"}
 	}
 	if len(f.roles) > 0 {
 		return nil
@@ -104,7 +104,7 @@ func (f *File) possibleGatewayNotes() []string {
 		for _, other := range f.nodes {
 			if f.looksLikeGatewayOf(f.project.Services[gateway], f.project.Services[other]) {
 				return []string{"clients call every node: if they must call only " + gateway +
-					", state roles in the target file, see docs/reference/ROLES.md"}
+					", state roles in the target file, see docs/reference/COMPOSE.md#roles"}
 			}
 		}
 	}

@@ -161,7 +161,7 @@ func (f *File) askForRoles() error {
 		ports = []int{cmp.Or(f.opts.Port, f.opts.UsualPort)}
 	}
 	return fmt.Errorf("the store seems to have a gateway, and a wrong guess would give a wrong verdict. "+
-		"If clients call only %s, state that in the target file (docs/reference/ROLES.md):\n"+
+		"If clients call only %s, state that in the target file (docs/reference/COMPOSE.md#roles):\n"+
 		"  port: %d\n  roles: %s\n"+
 		"If the nodes are all alike, name them in compose.services, or pass --service %s",
 		roles.Names()[0], ports[0], roles.YAML(), strings.Join(f.nodes, " --service "))

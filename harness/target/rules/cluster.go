@@ -115,7 +115,7 @@ func (c clusterCheck) explain(routes, missing []route, wait time.Duration) error
 	}
 	return blamedError{violationf(
 		"give each node the addresses of its peers, which are not localhost in a container. "+
-			"If clients must call a gateway, state the roles: see docs/reference/ROLES.md",
+			"If clients must call a gateway, state the roles: see docs/reference/COMPOSE.md#roles",
 		"within %v, %s exchanged no write with another node%s",
 		wait, strings.Join(apart, ", "), c.describeErrors()), CauseCluster}
 }

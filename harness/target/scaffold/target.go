@@ -105,7 +105,8 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 	data := statedField("# data", "/data", "the data directory, if the nodes have no volume or several")
 	fields = []targetField{file, port, data}
 	if o.Roles != "" && !p.servesS3 { // the port of S3 shows which service is the gateway
-		fields = append(fields, guessedField("roles", o.Roles, "clients call only a gateway; see docs/reference/ROLES.md"))
+		fields = append(fields, guessedField("roles", o.Roles,
+			"clients call only a gateway; see docs/reference/COMPOSE.md#roles"))
 	}
 	return fields, len(all) > len(others)
 }
