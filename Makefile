@@ -26,19 +26,26 @@ changes = $(if $(shell git status --porcelain 2>/dev/null), with changes)
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
-# SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-install, test-race and
-# mutants, and the vet for macOS out of lint.
+# SHORT=1 leaves the slowest cases out of mutants and of the tests named docker, end-to-end, install
+# and race, and the vet for macOS out of lint.
 docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
 	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
-.PHONY: help
-help: ## list the main targets
-	@$(scripts)/help.sh test-partition test build install test-stores test-chaos test-sim \
-		mutants lint clean
+# "make suite NAME=kill" runs the rule suite/kill. NAME counts only on the command line, because WSL
+# sets it in the environment. It is not passed on, because a nested "make test" would take it.
+name := $(if $(findstring command line,$(origin NAME)),$(strip $(NAME)))
+MAKEOVERRIDES := $(filter-out NAME=% NAME:=%,$(MAKEOVERRIDES))
+unexport NAME
+names_of = $(shell sed -n 's,^$1/\([a-z-]*\):.*,\1,p' Makefile)
+is_name_of = $(and $(filter 1,$(words $(name))),$(filter $(call names_of,$1),$(name)))
+named_rule = $(if $(call is_name_of,$1),$1/$(name),wrong-name/$1)
 
-.PHONY: help-all
-help-all: ## list all targets
-	@$(scripts)/help.sh
+wrong-name/%:
+	@$(scripts)/help.sh --wrong-name $*
+
+.PHONY: help
+help: ## list the targets; NAME=test, suite, bench or mutants lists the names of that target
+	@$(scripts)/help.sh $(if $(name),--names '$(name)')
 
 .PHONY: go
 go:
@@ -57,7 +64,7 @@ build: go ## build cartwheel, cartwheeld and cartwheelctl into bin/
 prefix = $(or $(PREFIX),$(if $(DESTDIR)$(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local))
 
 .PHONY: install
-install: destination build ## install cartwheel under PREFIX (default ~/.local, for root /usr/local); supports DESTDIR
+install: destination build ## install cartwheel under PREFIX (default ~/.local; for root /usr/local) and DESTDIR
 	LDFLAGS="$(ldflags)" harness/dev/packaging/tree.sh "$$(go env GOOS)" "$$(go env GOARCH)" \
 		"$(DESTDIR)$(prefix)" "$$(go env GOARCH)"
 	@[ -n "$(DESTDIR)" ] || [ "$$(command -v cartwheel)" -ef "$(prefix)/bin/cartwheel" ] || \
@@ -79,40 +86,43 @@ image: build ## build a container image for CI jobs, named IMAGE (default cartwh
 # Tests without Docker
 
 .PHONY: test
-test: go ## run the quick tests, also of the runner and the checkers; needs no Docker
+test: $(if $(name),$(call named_rule,test),quick-tests) ## run the quick tests, which need no Docker, or the tests NAME, such as sim or race
+
+.PHONY: quick-tests
+quick-tests: go
 	@$(scripts)/test.sh unit
 
-.PHONY: test-changed
-test-changed: go ## run the quick tests of the packages that differ from BASE (default HEAD)
+.PHONY: test/changed
+test/changed: go ## run the quick tests of the packages that differ from BASE (default HEAD)
 	@$(scripts)/test.sh changed $(or $(BASE),HEAD)
 
-.PHONY: test-sim
-test-sim: go ## run all workloads and faults in simulation, and hunts of fake stores; needs no Docker
+.PHONY: test/sim
+test/sim: go ## run all workloads and faults in simulation, and hunts of fake stores
 	@$(scripts)/test.sh sim
 
-.PHONY: test-race
-test-race: go ## run the slow tests, and test concurrent code with the race detector
+.PHONY: test/race
+test/race: go ## run the slow tests, and test concurrent code with the race detector
 	@$(scripts)/test.sh race $(RACE)
 
-.PHONY: test-replay
-test-replay: go ## check that SEEDS simulated runs repeat exactly, and that none leaks goroutines
+.PHONY: test/replay
+test/replay: go ## check that SEEDS simulated runs repeat exactly, and that none leaks goroutines
 	CARTWHEEL_REPLAY_SEEDS=$(or $(SEEDS),200) CARTWHEEL_BUBBLES=1000 go test ./harness/search/replay \
 		-count=1 $(unlimited) -v -run 'OnAnyNumberOfProcessors|LeaveNoGoroutines'
 
-.PHONY: test-ties
-test-ties: go ## simulate SEEDS runs with simultaneous messages, under the race detector
+.PHONY: test/ties
+test/ties: go ## simulate SEEDS runs with simultaneous messages, under the race detector
 	$(if $(RACE),,$(error the race detector needs a C compiler: install gcc or clang))
 	go build -race -o bin/cartwheel-race ./harness/cmd/cartwheel
 	bin/cartwheel-race sim --ties --seeds $(or $(SEEDS),40) --time 10s --rate 30 --allow-unknown \
 		--nemesis $(or $(NEMESIS),partition$(comma)pause$(comma)kill)
 
-.PHONY: fuzz-check
-fuzz-check: go ## compare the checkers with naive ones and Porcupine on SEEDS random histories
+.PHONY: test/checkers
+test/checkers: go ## compare the checkers with naive ones and Porcupine on SEEDS random histories
 	CARTWHEEL_FUZZ_CHECK=$(or $(SEEDS),1000000) go test ./harness/checker/... \
 		-count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
 
-.PHONY: fuzz
-fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)
+.PHONY: test/fuzz
+test/fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)
 	@$(scripts)/test.sh fuzz $(or $(TIME),10s)
 
 # Suites of fault-injection runs. The number says how many run at a time: a run mostly waits, and
@@ -122,175 +132,172 @@ fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)
 test-partition: go ## test the reference store under partitions and pauses, simulated and in containers
 	@$(scripts)/suites.sh partition 3
 
-.PHONY: test-pause
-test-pause: go ## test the reference store while nodes are paused
+.PHONY: suite
+suite: $(call named_rule,suite) ## run the suite NAME of fault-injection runs, such as kill, chaos or stores
+
+.PHONY: suite/pause
+suite/pause: go ## test the reference store while nodes are paused
 	@$(scripts)/suites.sh pause 2
 
-.PHONY: test-kill
-test-kill: go ## test the reference store while nodes are killed and restarted
+.PHONY: suite/kill
+suite/kill: go ## test the reference store while nodes are killed and restarted
 	@$(scripts)/suites.sh kill 2
 
-.PHONY: test-packet
-test-packet: go ## test the reference store under packet loss, delay, duplication and reordering
+.PHONY: suite/packet
+suite/packet: go ## test the reference store under packet loss, delay, duplication and reordering
 	@$(scripts)/suites.sh packet 2
 
-.PHONY: test-clock
-test-clock: go ## test the reference store under clock skew
+.PHONY: suite/clock
+suite/clock: go ## test the reference store under clock skew
 	@$(scripts)/suites.sh clock 2
 
-.PHONY: test-disk
-test-disk: go ## test the reference store with slow, full or failing disks
+.PHONY: suite/disk
+suite/disk: go ## test the reference store with slow, full or failing disks
 	@$(scripts)/suites.sh disk 2
 
-.PHONY: test-membership
-test-membership: go ## test the reference store while nodes are added, removed and replaced
+.PHONY: suite/membership
+suite/membership: go ## test the reference store while nodes are added, removed and replaced
 	@$(scripts)/suites.sh membership 2
 
-.PHONY: test-soak
-test-soak: go ## test the reference store in long runs that combine faults and resizing
+.PHONY: suite/soak
+suite/soak: go ## test the reference store in long runs that resize it under partitions
 	@TIME=$(or $(TIME),3m) $(scripts)/suites.sh soak 2
 
 coverage = go run ./harness/cmd/cartwheel coverage "$(RESULTS)"
 
-.PHONY: test-chaos
-test-chaos: go ## test the reference store under all kinds of faults at once
+.PHONY: suite/chaos
+suite/chaos: go ## test the reference store under all kinds of faults at once
 	@$(scripts)/suites.sh chaos 1 || { $(coverage); exit 1; }
 	@$(coverage)
 
 .PHONY: nightly
-nightly: build ## run the scheduled CI job: exhaustive tests, two suites, and a hunt for TIME (default 20m)
+nightly: build ## run the nightly CI job: exhaustive tests, two suites, a hunt for TIME (default 20m)
 	@$(scripts)/nightly.sh
 
-.PHONY: test-stores
-test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against known results
+.PHONY: suite/stores
+suite/stores: go ## test third-party stores (all, or STORES=etcd,nats) against known results
 	@$(scripts)/suites.sh stores $(if $(filter quick,$(STORES)),2,1)
 
-.PHONY: test-compose
-test-compose: go ## test a small store from its compose file and its source, under power loss
+.PHONY: test/compose
+test/compose: go ## test a small store from its compose file and its source, under power loss
 	@$(docker_test) ./harness/dev/endtoend -run 'Compose|FromSource'
-
-.PHONY: coverage
-coverage: go ## show which faults and workloads the runs in RESULTS have combined
-	$(coverage)
 
 # Tests of the backends, the guides and the packages
 
-.PHONY: test-docker
-test-docker: go ## test the Docker backend itself: containers, faults and cleanup
+.PHONY: test/docker
+test/docker: go ## test the Docker backend itself: containers, faults and cleanup
 	@$(docker_test) -parallel 3 ./harness/cluster/docker
 
-.PHONY: test-end-to-end
-test-end-to-end: go ## test the installed command on small stores; needs Docker on Linux
+.PHONY: test/end-to-end
+test/end-to-end: go ## test the installed command on small stores; needs Docker on Linux
 	@$(docker_test) -parallel 3 ./harness/dev/endtoend
 
-.PHONY: test-vm
-test-vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2, in QEMU
+.PHONY: test/vm
+test/vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2, in QEMU
 	@$(scripts)/vm.sh $(TESTS)
 
-.PHONY: test-ssh
-test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
+.PHONY: test/ssh
+test/ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
 	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 40m ./harness/cluster/ssh
 
-.PHONY: test-kubernetes
-test-kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker
+.PHONY: test/kubernetes
+test/kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker
 	CARTWHEEL_KUBERNETES=1 $(scripts)/test.sh image-flags -v -count=1 -p 1 -timeout 60m \
 		./harness/cluster/k8s/... ./harness/launch/kubernetes/...
 
-.PHONY: test-guides
-test-guides: go ## run the commands in docs/store/guide and check their output; needs Docker
+.PHONY: test/guides
+test/guides: go ## run the commands in docs/store/guide and check their output; needs Docker
 	CARTWHEEL_GUIDES=1 go test -v -count=1 -timeout 30m -run EveryGuide ./harness/dev/guide
 
-.PHONY: test-install
-test-install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also in containers
+.PHONY: test/install
+test/install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also in containers
 	CARTWHEEL_INSTALL=1 $(if $(SHORT),$(scripts)/test.sh image-flags -short,go test) -v -count=1 \
 		-timeout 30m ./harness/dev/packaging
 
 # Experiments
 
 .PHONY: findings
-findings: build ## reproduce known bugs of real stores (all, or STORES); update docs/reference/FINDINGS.md
+findings: build ## reproduce known bugs of real stores (all, or STORES), and update FINDINGS.md
 	bin/cartwheel findings $(run_flags) --record harness/target/builtin/reproduced.json \
 		$(subst $(comma), ,$(STORES))
 	go test ./harness/target -run GoldenFindings -rewrite
 
 .PHONY: mutants
-mutants: build ## seed known bugs in the reference store, and check that each is detected
+mutants: $(if $(name),$(call named_rule,mutants),gate-mutants) ## check that bugs seeded in the reference store are detected; NAME=all tries every bug
+
+.PHONY: gate-mutants
+gate-mutants: build
 	@$(scripts)/mutants.sh $(run_flags)
 
-.PHONY: mutants-all
-mutants-all: build ## test every seeded bug and SEEDS runs without one; update the catalogue's README
+.PHONY: mutants/all
+mutants/all: build ## test every seeded bug and SEEDS runs without one; update the catalogue's README
 	bin/cartwheel mutants --cluster sim --control $(or $(SEEDS),1000) --results "$(RESULTS)" \
 		--document harness/search/mutation/catalogue/README.md
-
-.PHONY: anomalies
-anomalies: build ## reproduce published anomalies of Dynamo-style stores
-	bin/cartwheel anomaly $(run_flags)
-
-.PHONY: paper
-paper: build ## repeat experiments of the Dynamo paper, and compare with its results
-	bin/cartwheel paper --figures $(run_flags)
 
 # Benchmarks. TIME is the length of each load.
 
 daemon = "$(CURDIR)/bin/cartwheeld"
 
-.PHONY: bench-harness
-bench-harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
+.PHONY: bench
+bench: $(call named_rule,bench) ## run the benchmark NAME, such as store, check or release
+
+.PHONY: bench/harness
+bench/harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
 	CARTWHEEL_DOCKER=1 go test -count=1 -run '^$$' -bench . -benchtime 3x ./harness/cluster/docker
 	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
 
-.PHONY: bench-sim
-bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS
+.PHONY: bench/sim
+bench/sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS
 	bin/cartwheel sim --figures --seeds $(or $(SEEDS),300) --nemesis $(or $(NEMESIS),partition) \
 		--time 20s --rate 15 --workload cart,register --keep-going --allow-unknown
 
-.PHONY: bench-release
-bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
+.PHONY: bench/release
+bench/release: build ## compare CPU time and memory with RELEASE (default: the last release)
 	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
 
-.PHONY: bench-hunt
-bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one
+.PHONY: bench/hunt
+bench/hunt: build ## measure how much faster two workers search SEEDS seeds than one
 	@harness/search/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
 
-.PHONY: bench-search
-bench-search: build ## hunt blindly for known bugs (all, or STORES), each for TIME (default 10m)
+.PHONY: bench/search
+bench/search: build ## hunt blindly for known bugs (all, or STORES), each for TIME (default 10m)
 	@harness/lab/bench/search.sh
 
-.PHONY: bench-store
-bench-store: build ## measure throughput, latency and CPU time of three local nodes
+.PHONY: bench/store
+bench/store: build ## measure throughput, latency and CPU time of three local nodes
 	@CARTWHEEL_BENCH_STORE=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),5s) \
 		$(scripts)/bench.sh --tuned ./harness/lab/bench TestBench $(unlimited)
 
-.PHONY: bench-admission
-bench-admission: build ## measure put latency during handoff, with and without admission control
+.PHONY: bench/admission
+bench/admission: build ## measure put latency during handoff, with and without admission control
 	@CARTWHEEL_BENCH_ADMISSION=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),10s) \
 		$(scripts)/bench.sh --tuned ./harness/lab/bench TestBenchAdmission $(unlimited)
 
-.PHONY: bench-buffer
-bench-buffer: build ## measure p99.9 put latency with and without the paper's object buffer
+.PHONY: bench/buffer
+bench/buffer: build ## measure p99.9 put latency with and without the paper's object buffer
 	@CARTWHEEL_BENCH_BUFFER=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),10s) \
 		$(scripts)/bench.sh --tuned ./harness/lab/bench TestBenchBuffer $(unlimited)
 
-.PHONY: bench-builds
-bench-builds: build ## compare daemons: BUILDS="old/cartwheeld,bin/cartwheeld --group-commit 1ms"
+.PHONY: bench/builds
+bench/builds: build ## compare daemons: BUILDS="old/cartwheeld,bin/cartwheeld --group-commit 1ms"
 	$(if $(BUILDS),,$(error BUILDS is missing: list command lines of daemons, with commas))
 	@CARTWHEEL_BENCH_BUILDS="$(BUILDS)" CARTWHEEL_BENCH_TIME=$(or $(TIME),10s) \
 		$(scripts)/bench.sh ./harness/lab/bench TestBenchBuilds $(unlimited)
 
-.PHONY: bench-peer
-bench-peer: build ## compare the reference store with etcd, each on three local nodes
+.PHONY: bench/peer
+bench/peer: build ## compare the reference store with etcd, each on three local nodes
 	@CARTWHEEL_BENCH_PEER=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),5s) \
 		$(scripts)/bench.sh --etcd ./harness/lab/bench TestBenchPeer $(unlimited)
 
-.PHONY: bench-client
-bench-client: go ## measure the throughput of client programs in Go and Python
+.PHONY: bench/client
+bench/client: go ## measure the throughput of client programs in Go and Python
 	@CARTWHEEL_BENCH_CLIENT=$(or $(TIME),5s) \
 		$(scripts)/bench.sh ./harness/bridge TestBench $(unlimited)
 
 bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench -timeout 30m
 
-.PHONY: bench-check
-bench-check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
+.PHONY: bench/check
+bench/check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
 	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)

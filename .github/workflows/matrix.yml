@@ -1,5 +1,5 @@
 # The long matrix: every kind of fault with new seeds each time, in containers and simulated.
-# A seed is printed first, so a red run is repeated by "make SUITE SEED=n TIME=2m".
+# A seed is printed first, so a red run is repeated by the job's make command with that SEED.
 # It starts only by hand, because one run can use up the 2,000 minutes a month that a free private
 # repository has on GitHub.
 name: matrix
@@ -14,7 +14,16 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [test-partition, test-pause, test-kill, test-packet, test-clock, test-disk, test-membership, test-chaos, test-soak]
+        suite:
+          - test-partition
+          - suite NAME=pause
+          - suite NAME=kill
+          - suite NAME=packet
+          - suite NAME=clock
+          - suite NAME=disk
+          - suite NAME=membership
+          - suite NAME=chaos
+          - suite NAME=soak
         seed: [1, 2, 3]
     steps:
       - uses: actions/checkout@v7
@@ -25,7 +34,7 @@ jobs:
       - uses: actions/upload-artifact@v7
         if: always()
         with:
-          name: ${{ matrix.suite }}-${{ matrix.seed }}
+          name: suite-${{ strategy.job-index }}
           path: results/
   stores:
     runs-on: ubuntu-24.04
@@ -42,7 +51,7 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
-      - run: make test-stores CLUSTER=docker STORES=${{ matrix.stores }} TIME=2m SEED=${{ github.run_number }}${{ matrix.seed }}
+      - run: make suite NAME=stores CLUSTER=docker STORES=${{ matrix.stores }} TIME=2m SEED=${{ github.run_number }}${{ matrix.seed }}
       - uses: actions/upload-artifact@v7
         if: always()
         with:
@@ -122,7 +131,7 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
-      - run: make -s bench-search STORES=${{ matrix.stores }} SEED=${{ github.run_number }}0000 >>"$GITHUB_STEP_SUMMARY"
+      - run: make -s bench NAME=search STORES=${{ matrix.stores }} SEED=${{ github.run_number }}0000 >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
@@ -134,11 +143,23 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [mutants CLUSTER=docker, test-ssh, test-guides, test-install CARTWHEEL_DOCKER=1, test-replay, test-ties, bench-harness, bench-sim SEEDS=2000, fuzz-check, fuzz TIME=1m, bench-check, test RAPID_SEED=0]
+        job:
+          - mutants CLUSTER=docker
+          - test NAME=ssh
+          - test NAME=guides
+          - test NAME=install CARTWHEEL_DOCKER=1
+          - test NAME=replay
+          - test NAME=ties
+          - bench NAME=harness
+          - bench NAME=sim SEEDS=2000
+          - test NAME=checkers
+          - test NAME=fuzz TIME=1m
+          - bench NAME=check
+          - test RAPID_SEED=0
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: 0 # bench-check builds the last release
+          fetch-depth: 0 # the benchmark of the checkers builds the last release
       - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
@@ -159,14 +180,18 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: 1.27.x
-      - run: make -s bench-release >>"$GITHUB_STEP_SUMMARY"
+      - run: make -s bench NAME=release >>"$GITHUB_STEP_SUMMARY"
   kubernetes:
     runs-on: ubuntu-24.04 # has kind and kubectl
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        job: [test-kubernetes, test-partition CLUSTER=k8s, test-kill CLUSTER=k8s, test-chaos CLUSTER=k8s]
+        job:
+          - test NAME=kubernetes
+          - test-partition CLUSTER=k8s
+          - suite NAME=kill CLUSTER=k8s
+          - suite NAME=chaos CLUSTER=k8s
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7

@@ -16,11 +16,11 @@ import (
 )
 
 // TestBench measures the throughput of one and of ten client programs against an in-process store;
-// "make bench-client" runs it. The client without a store measures the overhead of the bridge.
+// "make bench NAME=client" runs it. The client without a store measures the overhead of the bridge.
 func TestBench(t *testing.T) {
 	duration, err := time.ParseDuration(os.Getenv("CARTWHEEL_BENCH_CLIENT"))
 	if err != nil {
-		t.Skip("make bench-client runs it")
+		t.Skip("make bench NAME=client runs it")
 	}
 
 	python := bridgetest.Python(t)

@@ -176,13 +176,13 @@ func checkLoad(t *testing.T, l loadGenerator, checkers ...harness.Checker) (wall
 }
 
 // TestBench prints how fast histories are checked, including the time to generate them. It needs a
-// process of its own: make bench-check.
+// process of its own: make bench NAME=check.
 func TestBench(t *testing.T) {
 	part := os.Getenv("CARTWHEEL_BENCH_CHECK")
 	ops, _ := strconv.Atoi(os.Getenv("CARTWHEEL_BENCH_OPS"))
 	switch part {
 	case "":
-		t.Skip("make bench-check runs it")
+		t.Skip("make bench NAME=check runs it")
 	case "large":
 		l := loadGenerator{ops: 10_000_000, keys: 10_000, clients: 50, seed: 1}
 		if ops > 0 {

@@ -130,7 +130,7 @@ func (s Search) verdictRules() hunt.Rules {
 // PrintPlan says which seeds are about to run.
 func (s Search) PrintPlan(first uint64, count int) {
 	if s.Ties && !hasRaceDetector() {
-		s.Progressf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
+		s.Progressf("this build has no race detector, which sees most of what --ties can show: use make test NAME=ties")
 	}
 	s.Progressf("%s from %d, %v each; workloads: %s; faults: %s",
 		formatSeedCount(count), first, s.Job.Time, strings.Join(s.Workloads, " and "), s.Job.Nemesis)

@@ -10,7 +10,7 @@ import (
 )
 
 // FuzzVariable is the environment variable that sets the number of random histories on which
-// checkers are compared with naive implementations. make fuzz-check sets it.
+// checkers are compared with naive implementations. make test NAME=checkers sets it.
 const FuzzVariable = "CARTWHEEL_FUZZ_CHECK"
 
 // FuzzRuns parses the value of [FuzzVariable]. The default is small enough for ordinary test runs,

@@ -33,7 +33,7 @@ func newName() string { return fmt.Sprintf("cartwheel-test-%x", rand.Text()[:4])
 
 func newNamespace(t *testing.T) *namespace {
 	if os.Getenv("CARTWHEEL_KUBERNETES") == "" {
-		t.Skip("needs Kubernetes: make test-kubernetes")
+		t.Skip("needs Kubernetes: make test NAME=kubernetes")
 	}
 
 	n := &namespace{T: t, results: os.Getenv("RESULTS")}

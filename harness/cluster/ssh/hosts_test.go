@@ -75,7 +75,7 @@ func (l lab) on(i int, script string) string {
 
 func newLab(t *testing.T) lab {
 	if os.Getenv("CARTWHEEL_SSH") != "1" {
-		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test-ssh' runs it")
+		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test NAME=ssh' runs it")
 	}
 
 	image, err := docker.PackagesImage(t.Context(), docker.Build{}, "openssh-server", "sudo",

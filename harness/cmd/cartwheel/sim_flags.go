@@ -100,7 +100,7 @@ func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.C
 	own.BoolVar(&s.GRPC, "grpc", false,
 		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")
 	own.BoolVar(&s.Ties, "ties", false,
-		"let many messages arrive at the same instant, to find races; cannot be repeated exactly; see make test-ties")
+		"let many messages arrive at the same instant, to find races; cannot be repeated exactly")
 	var names []string
 	own.VisitAll(func(g *pflag.Flag) { names = append(names, g.Name) })
 	f.AddFlagSet(own)

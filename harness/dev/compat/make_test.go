@@ -11,13 +11,14 @@ import (
 )
 
 var (
-	makeTarget   = regexp.MustCompile(`(?m)^([a-z][a-z-]*):(?:[^=].*)?## `)
+	makeTarget   = regexp.MustCompile(`(?m)^([a-z][a-z/-]*):(?:[^=].*)?## `)
 	makeVariable = regexp.MustCompile(
 		`(?m)^([A-Z]+) +\?=|\$\(or \$\(([A-Z]+)\)|\$\(if \$\(([A-Z]+)\)`,
 	)
 )
 
-// makefile lists the targets that "make help-all" shows, and the variables that a user may set.
+// makefile lists the targets and names that "make help" shows, and the variables that a user may
+// set.
 func makefile(t *testing.T, path string) []string {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -26,7 +27,7 @@ func makefile(t *testing.T, path string) []string {
 	}
 	found := map[string]bool{}
 	for _, m := range makeTarget.FindAllStringSubmatch(string(text), -1) {
-		found["make "+m[1]] = true
+		found["make "+strings.Replace(m[1], "/", " NAME=", 1)] = true
 	}
 	for _, m := range makeVariable.FindAllStringSubmatch(string(text), -1) {
 		found["make "+m[1]+m[2]+m[3]+"="] = true

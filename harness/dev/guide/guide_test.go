@@ -111,7 +111,7 @@ var simulated = regexp.MustCompile(`(?m)^bin/cartwheel test --cluster sim [^#\n]
 // The pages that need Docker or take minutes are covered by TestEveryGuideWorksAsItIsTyped.
 func TestGuidesShowWhatTheirCommandsPrint(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
+		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
 	}
 	folder := programs(t)
 	for _, page := range []string{"siblings.md", "quorums.md", "sessions.md"} {

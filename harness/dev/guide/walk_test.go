@@ -107,7 +107,7 @@ func (term terminal) walk(t *testing.T, folder, page string) {
 // names.
 func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
 	if os.Getenv("CARTWHEEL_GUIDES") == "" {
-		t.Skip("SKIPPED: needs Docker, fixed ports and minutes; 'make test-guides' runs it")
+		t.Skip("SKIPPED: needs Docker, fixed ports and minutes; 'make test NAME=guides' runs it")
 	}
 	folder := t.TempDir()
 	must := func(t *testing.T, in, commands string) string {

@@ -1,4 +1,4 @@
-// These tests only start other programs, so "make test-race" need not repeat them.
+// These tests only start other programs, so "make test NAME=race" need not repeat them.
 
 //go:build !race
 
@@ -30,21 +30,25 @@ echo "$call" >>"$CALLS"
 test "$FAIL" -ne $(($(wc -l <"$CALLS")))
 `
 
-// fakeCheckout returns a function that runs make on a copy of our Makefile and scripts, with fake
-// programs. fail is the number of the call that fails, or 0. As in make 3.81, the shell gets no
-// options.
-func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, err error) {
-	t.Helper()
-	dir := t.TempDir()
-	write := func(name, text string) {
-		name = filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+// A fakeCheckout is a copy of our Makefile and scripts, with fake programs.
+type fakeCheckout struct {
+	t   *testing.T
+	dir string
+}
+
+func (f fakeCheckout) write(name, text string) {
+	name = filepath.Join(f.dir, name)
+	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+		f.t.Fatal(err)
 	}
+	if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func newFakeCheckout(t *testing.T) fakeCheckout {
+	t.Helper()
+	f := fakeCheckout{t, t.TempDir()}
 	for _, pattern := range []string{
 		"Makefile", "harness/dev/make/*", "harness/search/hunt/bench.sh", "workloads/*/*_suite_test.go",
 	} {
@@ -54,7 +58,7 @@ func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, 
 			if err != nil {
 				t.Fatal(err)
 			}
-			write(name, string(text))
+			f.write(name, string(text))
 		}
 	}
 	for _, name := range []string{
@@ -63,30 +67,61 @@ func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, 
 		"harness/lab/bench/search.sh", "harness/lab/bench/hunts.sh", "harness/dev/make/vm.sh",
 		"path/golangci-lint", "path/shellcheck", "path/flake8", "path/mypy",
 	} {
-		write(name, fakeProgram)
+		f.write(name, fakeProgram)
 	}
-	write("path/chrt", "#!/bin/sh\nshift 2\nexec \"$@\"\n")
-	write("store/storepb/a.pb.go", "package storepb\n")
-	write("store/a_test.go", "func FuzzA(\nfunc FuzzB(\n")
-	return func(fail int, args ...string) ([]string, error) {
-		write("calls", "")
-		c := exec.CommandContext(t.Context(), "make",
-			append(args, ".SHELLFLAGS=-c", "RACE=-race", "BUILDS=a,b", "CLUSTER=sim")...)
-		c.Dir = dir
-		c.Env = []string{
-			"PATH=" + filepath.Join(dir, "path") + ":" + os.Getenv("PATH"),
-			"CALLS=" + filepath.Join(dir, "calls"), "FAIL=" + strconv.Itoa(fail),
-		}
-		out, err := c.CombinedOutput()
-		if err != nil && fail == 0 {
-			t.Fatalf("make %s: %v\n%s", args, err, out)
-		}
-		calls, rerr := os.ReadFile(filepath.Join(dir, "calls"))
-		if rerr != nil {
-			t.Fatal(rerr)
-		}
-		return slices.Collect(strings.Lines(string(calls))), err
+	f.write("path/chrt", "#!/bin/sh\nshift 2\nexec \"$@\"\n")
+	f.write("store/storepb/a.pb.go", "package storepb\n")
+	f.write("store/a_test.go", "func FuzzA(\nfunc FuzzB(\n")
+	return f
+}
+
+// make runs make with the words of a command, and returns the calls of fake programs. fail is the
+// number of the call that fails, or 0. As in make 3.81, the shell gets no options. As in WSL, the
+// environment has a NAME.
+func (f fakeCheckout) make(fail int, command string) (calls []string, output string, err error) {
+	f.write("calls", "")
+	c := exec.CommandContext(f.t.Context(), "make",
+		append(strings.Fields(command), ".SHELLFLAGS=-c", "RACE=-race", "BUILDS=a,b", "CLUSTER=sim")...)
+	c.Dir = f.dir
+	c.Env = []string{
+		"PATH=" + filepath.Join(f.dir, "path") + ":" + os.Getenv("PATH"),
+		"CALLS=" + filepath.Join(f.dir, "calls"), "FAIL=" + strconv.Itoa(fail), "NAME=sim",
 	}
+	out, err := c.CombinedOutput()
+
+	log, readErr := os.ReadFile(filepath.Join(f.dir, "calls"))
+	if readErr != nil {
+		f.t.Fatal(readErr)
+	}
+	return slices.Collect(strings.Lines(string(log))), string(out), err
+}
+
+// mustMake is like make, for a command that must succeed.
+func (f fakeCheckout) mustMake(command string) (calls []string, output string) {
+	f.t.Helper()
+	calls, output, err := f.make(0, command)
+	if err != nil {
+		f.t.Fatalf("make %s: %v\n%s", command, err, output)
+	}
+	return calls, output
+}
+
+var targetsWithNames = []string{"test", "suite", "bench", "mutants"}
+
+// namesOf returns the names that a target of the Makefile takes.
+func namesOf(t *testing.T, target string) (names []string) {
+	t.Helper()
+	text, err := os.ReadFile("Makefile")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range regexp.MustCompile(`(?m)^`+target+`/([a-z-]+):`).FindAllStringSubmatch(string(text), -1) {
+		names = append(names, m[1])
+	}
+	if len(names) == 0 {
+		t.Fatalf("found no names of make %s", target)
+	}
+	return names
 }
 
 func TestMakeFailsIfAnyStepFails(t *testing.T) {
@@ -94,41 +129,83 @@ func TestMakeFailsIfAnyStepFails(t *testing.T) {
 		t.Skip(`it runs make hundreds of times, so it is left to "make lint"`)
 	}
 
-	text, err := os.ReadFile("Makefile")
-	if err != nil {
-		t.Fatal(err)
+	commands := []string{"test-partition", "test", "lint", "mutants", "nightly"}
+	for _, target := range targetsWithNames {
+		for _, name := range namesOf(t, target) {
+			commands = append(commands, target+" NAME="+name)
+		}
 	}
-	targets := regexp.MustCompile(`(?m)^((?:test|bench|lint|fuzz|mutants|nightly)[a-z-]*):.*## `).
-		FindAllStringSubmatch(string(text), -1)
-	if len(targets) == 0 {
-		t.Fatal("found no targets")
-	}
-	run := fakeCheckout(t)
-	for _, m := range targets {
-		calls, _ := run(0, m[1])
+
+	f := newFakeCheckout(t)
+	for _, command := range commands {
+		calls, _ := f.mustMake(command)
 		if len(calls) == 0 {
-			t.Errorf("make %s runs nothing", m[1])
+			t.Errorf("make %s runs nothing", command)
 		}
 		for i, call := range calls {
 			// The hunt's benchmark runs parts at the same time, and accepts any verdict.
-			if m[1] == "bench-hunt" && i > 1 {
+			if command == "bench NAME=hunt" && i > 1 {
 				break
 			}
-			if _, err := run(i+1, m[1]); err == nil {
-				t.Errorf("make %s succeeds although this failed: %s", m[1], call)
+			if _, _, err := f.make(i+1, command); err == nil {
+				t.Errorf("make %s succeeds although this failed: %s", command, call)
 			}
 		}
 	}
 }
 
 func TestMakeSetsNoTimeoutWhereTIMEOrSEEDSDecideTheLength(t *testing.T) {
-	run := fakeCheckout(t)
-	for _, target := range []string{"test-replay", "bench-store", "bench-client", "fuzz-check"} {
-		calls, _ := run(0, target)
+	f := newFakeCheckout(t)
+	for _, command := range []string{"test NAME=replay", "test NAME=checkers", "bench NAME=store", "bench NAME=client"} {
+		calls, _ := f.mustMake(command)
 		if !slices.ContainsFunc(calls, func(call string) bool {
 			return strings.HasPrefix(call, "go test ") && strings.Contains(call, " -timeout 0")
 		}) {
-			t.Errorf("make %s runs no test without a timeout: %q", target, calls)
+			t.Errorf("make %s runs no test without a timeout: %q", command, calls)
+		}
+	}
+}
+
+func TestMakeListsTheNamesIfNAMEIsMissingOrWrong(t *testing.T) {
+	f := newFakeCheckout(t)
+	for _, command := range []string{
+		"suite", "bench", "suite NAME=", "suite NAME=race", "bench NAME=%", "test NAME=kill", "mutants NAME=M48",
+	} {
+		calls, out, err := f.make(0, command)
+		if err == nil || len(calls) > 0 {
+			t.Errorf("make %s: got the calls %q and the error %v, want only an error", command, calls, err)
+		}
+		for _, name := range namesOf(t, strings.Fields(command)[0]) {
+			if !regexp.MustCompile(`(?m)^  ` + name + ` +\S`).MatchString(out) {
+				t.Errorf("make %s does not describe the name %s:\n%s", command, name, out)
+			}
+		}
+	}
+}
+
+func TestMakeTakesNAMEOnlyFromItsOwnCommandLine(t *testing.T) {
+	f := newFakeCheckout(t)
+	f.write("harness/dev/make/test.sh", `#!/bin/sh
+		echo "$1 NAME=${NAME-} SEEDS=${SEEDS-}" >>"$CALLS"
+		[ "$1" != race ] || SEEDS=other make test`)
+
+	for command, want := range map[string]string{
+		"test":                   "unit NAME= SEEDS=\n",
+		"test NAME=race SEEDS=7": "race NAME= SEEDS=7\nunit NAME= SEEDS=7\n",
+	} {
+		if calls, _ := f.mustMake(command); strings.Join(calls, "") != want {
+			t.Errorf("make %s: got the calls %q, want %q", command, calls, want)
+		}
+	}
+}
+
+func TestMakeHelpFitsAScreen(t *testing.T) {
+	f := newFakeCheckout(t)
+	for _, name := range append([]string{""}, targetsWithNames...) {
+		_, out := f.mustMake("help NAME=" + name)
+		lines := slices.Collect(strings.Lines(out))
+		if len(lines) >= 24 || slices.ContainsFunc(lines, func(line string) bool { return len(line) > 100 }) {
+			t.Errorf("make help NAME=%s leaves no line for the prompt on a screen of 24x100:\n%s", name, out)
 		}
 	}
 }

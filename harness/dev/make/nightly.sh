@@ -12,9 +12,9 @@ status=0
 
 harness/dev/make/test.sh exhaustive || status=1
 
-for suite in partition "${suites[night % ${#suites[@]}]}"; do
-	make "test-$suite" CLUSTER=docker SEED="$night" TIME= || status=1
-done
+variables=(CLUSTER=docker "SEED=$night" TIME=)
+make test-partition "${variables[@]}" || status=1
+make suite NAME="${suites[night % ${#suites[@]}]}" "${variables[@]}" || status=1
 
 (use_image_flags && go build -o bin/tools/ ./harness/lab/bench/client)
 bin/cartwheel images --tag nightly

@@ -16,21 +16,23 @@ long="./harness/launch ./harness/search/replay ./harness/search/shrink/trial
 	./harness/checker/property ./harness/verdict/imported ./harness/dev/compat ./harness/dev/guide $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
-# harness/reference/sim, harness/runner, and "make test-ties").
+# harness/reference/sim, harness/runner, and "make test NAME=ties").
 no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./store/crdt
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
 	./harness/lab/ancestor ./harness/lab/strategy $suites ./harness/dev/lint $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
 slow_race="./harness/reference/sim ./harness/target/client/columntest ./harness/reference
 	./harness/target/thirdparty ./harness/target/client/apiclient ./store/storage ./harness/search/realnodes"
-# Packages that "make test" leaves to "make test-race".
+# Packages that "make test" leaves to "make test NAME=race".
 slow="$commands ./harness/dev/compat ./harness/target/rules ./store/cmd/..."
-# Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
+# Packages that it leaves to "make test NAME=sim": the simulator, whole runs, and tools that do
+# many.
 simulated="$suites ./harness/reference/sim/... ./harness/launch ./harness/search/replay ./harness/search/seeds
 	./harness/search/shrink/trial ./harness/lab/... ./harness/search/mutation/... ./harness/search/realnodes
 	./harness/target/client/columntest ./harness/target/client/dynamotest ./harness/target/thirdparty"
 
-# Tests of hundreds of whole runs. "make test-changed" leaves them out, and -short samples them.
+# Tests of hundreds of whole runs. "make test NAME=changed" leaves them out, and -short samples
+# them.
 exhaustive='Matrix|Mask|SimulatedHunts|RandomFormsOfAnswers'
 # Packages that sample tables or random histories with -short. The mode "exhaustive" runs all of their
 # tests in full.

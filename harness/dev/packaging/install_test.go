@@ -30,7 +30,7 @@ var methods = []method{
 // links all programs several times, so "make test" leaves it out.
 func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 	if os.Getenv("CARTWHEEL_INSTALL") != "1" {
-		t.Skip("SKIPPED: takes minutes; 'make test-install' runs it")
+		t.Skip("SKIPPED: takes minutes; 'make test NAME=install' runs it")
 	}
 	made := t.TempDir()
 	if !testing.Short() {
@@ -41,7 +41,7 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 	for _, w := range methods {
 		t.Run(w.name, func(t *testing.T) {
 			if testing.Short() && !w.short {
-				t.Skip("SKIPPED: takes minutes; 'make test-install' runs it without SHORT")
+				t.Skip("SKIPPED: takes minutes; 'make test NAME=install' runs it without SHORT")
 			}
 			if _, err := exec.LookPath("dpkg-deb"); strings.Contains(w.install, "dpkg") && err != nil {
 				t.Skip("SKIPPED: needs dpkg-deb")

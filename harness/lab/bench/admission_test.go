@@ -17,12 +17,13 @@ const (
 	admissionTarget  = "5ms"
 )
 
-// TestBenchAdmission implements 'make bench-admission'. It measures put latency on an idle cluster
-// and during hinted handoff, with and without admission control (section 6.5 of the Dynamo paper).
+// TestBenchAdmission implements 'make bench NAME=admission'. It measures put latency on an idle
+// cluster and during hinted handoff, with and without admission control (section 6.5 of the Dynamo
+// paper).
 func TestBenchAdmission(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_ADMISSION")
 	if binary == "" {
-		t.Skip("'make bench-admission' runs it")
+		t.Skip("'make bench NAME=admission' runs it")
 	}
 
 	each := loadDuration(t, 10*time.Second)

@@ -13,12 +13,12 @@ import (
 // docs/store/PERFORMANCE.md gives the benefit and the cost of each.
 var busy = []string{"--group-commit=2ms", "--memtable-bytes=2097152", "--bucket=:repair=sampled"}
 
-// TestBench is what 'make bench-store' runs. CARTWHEEL_BENCH_STORE is the daemon's binary,
+// TestBench is what 'make bench NAME=store' runs. CARTWHEEL_BENCH_STORE is the daemon's binary,
 // CARTWHEEL_BENCH_TIME how long each load lasts.
 func TestBench(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_STORE")
 	if binary == "" {
-		t.Skip("'make bench-store' runs it")
+		t.Skip("'make bench NAME=store' runs it")
 	}
 
 	each := loadDuration(t, 5*time.Second)

@@ -13,13 +13,13 @@ const (
 	bufferSize    = 1024
 )
 
-// TestBenchBuffer implements 'make bench-buffer'. It measures puts at a fixed rate with three
+// TestBenchBuffer implements 'make bench NAME=buffer'. It measures puts at a fixed rate with three
 // durabilities: all replicas sync, only the coordinator syncs (one of N, section 6.1), and none
 // does (the object buffer).
 func TestBenchBuffer(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_BUFFER")
 	if binary == "" {
-		t.Skip("'make bench-buffer' runs it")
+		t.Skip("'make bench NAME=buffer' runs it")
 	}
 
 	each := loadDuration(t, 10*time.Second)

@@ -8,14 +8,14 @@ import (
 	"time"
 )
 
-// TestBenchBuilds implements 'make bench-builds'. It starts one cluster for each of several
+// TestBenchBuilds implements 'make bench NAME=builds'. It starts one cluster for each of several
 // comma-separated command lines and loads them in alternation. Interleaving makes builds
 // comparable on a machine whose speed varies from minute to minute.
 func TestBenchBuilds(t *testing.T) {
 	const rounds = 10
 	commands := os.Getenv("CARTWHEEL_BENCH_BUILDS")
 	if commands == "" {
-		t.Skip("'make bench-builds' runs it")
+		t.Skip("'make bench NAME=builds' runs it")
 	}
 
 	t.Chdir("../../..") // the paths in the commands are relative to the module's root

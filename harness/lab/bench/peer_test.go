@@ -15,13 +15,13 @@ const (
 	peerRounds  = 3
 )
 
-// TestBenchPeer implements 'make bench-peer'. It runs three daemons and three etcd members on the
-// same machine, both untuned. It loads the two clusters in alternation, so that other activity on
-// the machine affects both equally and their ratio is meaningful.
+// TestBenchPeer implements 'make bench NAME=peer'. It runs three daemons and three etcd members on
+// the same machine, both untuned. It loads the two clusters in alternation, so that other activity
+// on the machine affects both equally and their ratio is meaningful.
 func TestBenchPeer(t *testing.T) {
 	binary := os.Getenv("CARTWHEEL_BENCH_PEER")
 	if binary == "" {
-		t.Skip("'make bench-peer' runs it")
+		t.Skip("'make bench NAME=peer' runs it")
 	}
 	each := loadDuration(t, 5*time.Second)
 	etcd, err := exec.LookPath("etcd")

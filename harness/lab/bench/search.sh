@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Usage: make bench-search [STORES=etcd,cartwheel] [MUTANTS=M20,control] [OPTION...]
-#        make bench-search TARGET=FILE BUGS=SETTING=CORRECT,BUG,... [OPTION...]
+# Usage: make bench NAME=search [STORES=etcd,cartwheel] [MUTANTS=M20,control] [OPTION...]
+#        make bench NAME=search TARGET=FILE BUGS=SETTING=CORRECT,BUG,... [OPTION...]
 # Options: TIME=10m for each hunt, SEEDS=1 hunts of each bug from SEED=0, and BEFORE=FOLDER of the
 # measurement to compare with, by default the last.
 #

@@ -137,7 +137,7 @@ func (i overlayImporter) Import(path string) (*types.Package, error) {
 // that.
 func TestEveryBugCompiles(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
+		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
 	}
 
 	root, all := loadCatalogue(t)

@@ -187,7 +187,7 @@ func (sr suiteRunner) suiteCommand(s spec, flags ...string) *exec.Cmd {
 	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+sr.label, fmt.Sprint("-ginkgo.seed=", sr.seed),
 		"-ginkgo.timeout=0", "-ginkgo.fail-on-empty", "-ginkgo.no-color", "-test.paniconexit0")...)
 	c.Dir = s.dir
-	c.Env = append(c.Environ(), mark.MakeTarget+"=test-"+sr.label, "CLUSTER="+cmp.Or(s.cluster, sr.cluster))
+	c.Env = append(c.Environ(), mark.MakeTarget+"="+makeTarget(sr.label), "CLUSTER="+cmp.Or(s.cluster, sr.cluster))
 	return c
 }
 

@@ -60,7 +60,15 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 	stop := r.out.startStatusTicker()
 	err = r.runSuites(ctx, args[2:], parallel)
 	stop()
-	return r.out.finish("make test-"+r.label+" "+describeVariables(r.seed), results, err)
+	return r.out.finish("make "+makeTarget(r.label)+" "+describeVariables(r.seed), results, err)
+}
+
+// makeTarget returns the arguments with which make runs the specs that have a label.
+func makeTarget(label string) string {
+	if label == "partition" {
+		return "test-partition"
+	}
+	return "suite NAME=" + label
 }
 
 // describeVariables returns the seed, and the other variables that are set.

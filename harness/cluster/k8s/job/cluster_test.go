@@ -19,7 +19,7 @@ import (
 // a kubectl for it.
 func inNamespace(t *testing.T) func(line string) string {
 	if os.Getenv("CARTWHEEL_KUBERNETES") == "" {
-		t.Skip("needs Kubernetes: make test-kubernetes")
+		t.Skip("needs Kubernetes: make test NAME=kubernetes")
 	}
 	if _, err := kube.Connect(kube.Options{}); err != nil { // refuses production
 		t.Fatal(err)

@@ -1,5 +1,5 @@
 // Command porcupine checks a history of registers with Porcupine alone, one key after another. It is
-// the baseline of "make bench-check", and expects gets and puts that have all succeeded.
+// the baseline of "make bench NAME=check", and expects gets and puts that have all succeeded.
 package main
 
 import (
