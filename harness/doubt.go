@@ -1,7 +1,7 @@
 package harness
 
 // A DoubtKind names a cause of an [Unknown] verdict, such as "still-converging".
-// docs/reference/RUN-FILES.md lists the kinds. Later releases may add further ones.
+// docs/guides/UNKNOWN.md lists the kinds. Later releases may add further ones.
 type DoubtKind string
 
 // A Doubt is one reason why a run cannot be [Valid].

@@ -12,7 +12,7 @@ import (
 	"cartwheel/nemesis"
 )
 
-var rewriteDocs = flag.Bool("rewrite", false, "regenerate the table in docs/reference/FAULTS.md")
+var rewriteDocs = flag.Bool("rewrite", false, "update the tables of faults and stores in the manual")
 
 const faultsFile = "../../docs/reference/FAULTS.md"
 

@@ -2,7 +2,6 @@ package target_test
 
 import (
 	"flag"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/search/findings"
 	"cartwheel/harness/target"
+	"cartwheel/internal/manualtest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the tables of findings in the docs")
@@ -30,10 +30,15 @@ func TestGoldenFindings(t *testing.T) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}
 
-	defects := "| finding | version | defect | anomaly | source | the test passes with |\n" +
-		"| --- | --- | --- | --- | --- | --- |\n"
-
-	best := make([]string, len(inReadme))
+	defects := manualtest.Table{
+		Page: "../../docs/reference/FINDINGS.md", Heading: "Defects",
+		Columns: []string{"finding", "version", "defect", "anomaly", "source", "the test passes with"},
+	}
+	best := manualtest.Table{
+		Page: "../../README.md", Heading: "Bugs in real stores",
+		Columns: []string{"store", "what happens", "reproduce it"},
+		Rows:    make([][]string, len(inReadme)),
+	}
 	for _, f := range all {
 		row := rows[f.Name()]
 		if row.Verdict() != harness.Valid || row.Test.Flags != f.Flags(false) ||
@@ -53,17 +58,16 @@ func TestGoldenFindings(t *testing.T) {
 			}
 		}
 
-		defects += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, "`"+f.Anomaly+"`",
+		defects.AddRow("`"+f.Name()+"`", row.Test.Version, f.What, "`"+f.Anomaly+"`",
 			"["+f.By+"]("+f.Source+")", passes)
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
 			store, _, _ := strings.Cut(f.Name(), "/")
-			best[i] = tableRow(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
+			best.Rows[i] = []string{store + " " + row.Test.Version, f.What, "`cartwheel findings " + f.Name() + "`"}
 		}
 	}
 
-	checkTable(t, "../../docs/reference/FINDINGS.md", defects)
-	checkTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
-		"| --- | --- | --- |\n"+strings.Join(best, ""))
+	defects.Check(t, *rewrite)
+	best.Check(t, *rewrite)
 }
 
 func TestReproduceNamesTheAffectedVersion(t *testing.T) {
@@ -83,26 +87,3 @@ func TestReproduceNamesTheAffectedVersion(t *testing.T) {
 		}
 	}
 }
-
-// checkTable finds a table in a page by its first line, and compares the rest.
-func checkTable(t *testing.T, page, want string) {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	head, _, _ := strings.Cut(want, "\n")
-	before, rest, found := strings.Cut(string(text), head)
-	rows, after, _ := strings.Cut(rest, "\n\n")
-	switch {
-	case found && *rewrite:
-		if err := os.WriteFile(page, []byte(before+want+"\n"+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case head+rows+"\n" != want:
-		t.Errorf("%s: want this table, which \"make golden\" writes:\n%s", page, want)
-	}
-}
-
-func tableRow(texts ...string) string { return "| " + strings.Join(texts, " | ") + " |\n" }

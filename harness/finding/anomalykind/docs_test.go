@@ -1,50 +1,49 @@
 package anomalykind
 
 import (
+	"flag"
 	"os"
-	"regexp"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/manualtest"
 )
 
-func TestManualListsEveryAnomaly(t *testing.T) {
-	var tables string
-	table := regexp.MustCompile(`(?m)^\| anomaly \| name \| meaning \|\n(\|.*\n)+`)
-	for _, page := range []string{"ANOMALIES", "AVAILABILITY", "CHECKS", "REPLICAS", "TRANSACTIONS"} {
-		tables += strings.Join(table.FindAllString(readPage(t, "docs/reference/"+page+".md"), -1), "")
-	}
+var rewrite = flag.Bool("rewrite", false, "update the tables of anomalies in the manual")
 
-	listed := map[string]string{}
-	row := regexp.MustCompile("(?m)^\\| `(.+?)` \\| (.+?) \\|")
-	for _, m := range row.FindAllStringSubmatch(tables, -1) {
-		if _, twice := listed[m[1]]; twice || Of(m[1]).Name == "" {
-			t.Errorf("the manual lists %s twice, or no such kind exists", m[1])
-		}
-		listed[m[1]] = m[2]
-	}
-
-	referenceStorePage := readPage(t, "docs/store/GUARANTEES.md")
+func TestGoldenTablesOfAnomalies(t *testing.T) {
+	tables := map[string]*manualtest.Table{}
 	for _, k := range allKinds {
-		if k.IsDegradation {
+		if k.section == "" {
 			continue
 		}
+		if tables[k.section] == nil {
+			tables[k.section] = &manualtest.Table{
+				Page: "../../../docs/reference/ANOMALIES.md", Heading: k.section,
+				Columns: []string{"anomaly", "name", "meaning"},
+			}
+		}
+		tables[k.section].AddRow("`"+k.ID+"`", Singular(k.ID), k.meaning)
+	}
 
-		// One sentence explains these variants of all cycles.
-		id := strings.TrimSuffix(strings.TrimSuffix(k.ID, "-process"), "-realtime")
-		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+Singular(id)+")") {
-			continue
-		}
-		if listed[id] != Singular(id) {
-			t.Errorf("a table of anomalies needs a row that begins with: | `%s` | %s |", id, Singular(id))
-		}
+	for _, table := range tables {
+		table.Check(t, *rewrite)
 	}
 }
 
-func readPage(t *testing.T, path string) string {
-	t.Helper()
-	text, err := os.ReadFile("../../../" + path)
+func TestManualExplainsEveryAnomaly(t *testing.T) {
+	referenceStorePage, err := os.ReadFile("../../../docs/store/GUARANTEES.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(text)
+
+	for _, k := range allKinds {
+		// One sentence explains these variants of all cycles.
+		id := strings.TrimSuffix(strings.TrimSuffix(k.ID, "-process"), "-realtime")
+		hasRow := Of(id).section != "" && Of(id).meaning != ""
+		isOfReferenceStore := strings.Contains(string(referenceStorePage), "`"+id+"` ("+Singular(id)+")")
+		if !hasRow && !isOfReferenceStore && !k.IsDegradation {
+			t.Errorf("the kind %s needs a section and a meaning", id)
+		}
+	}
 }

@@ -24,6 +24,10 @@ type Kind struct {
 	StopsNode             bool // it keeps a node from serving
 	// IsDegradation marks something that a run could not do. Only hunts report it, and by its id.
 	IsDegradation bool
+
+	// section and meaning give the kind's row in docs/reference/ANOMALIES.md, in Markdown. The
+	// variants of cycles, degradations and the kinds of the reference store have no row.
+	section, meaning string
 }
 
 var allKinds = slices.Concat(severeKinds, moderateKinds, mildKinds)

@@ -2,37 +2,29 @@ package doubt
 
 import (
 	"flag"
-	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strings"
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/manualtest"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the table of kinds in the manual")
 
 func TestGoldenTableOfKinds(t *testing.T) {
-	const page, header = "../../../docs/reference/RUN-FILES.md", "| kind | class | next step |\n"
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
+	table := manualtest.Table{
+		Page: "../../../docs/guides/UNKNOWN.md", Heading: "Causes",
+		Columns: []string{"kind", "class", "what happened", "next step"},
 	}
-
-	want := "| --- | --- | --- |\n"
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		want += fmt.Sprintf("| `%s` | %s | %s |\n", kind, kinds[kind].class, kinds[kind].advice)
+		info := kinds[kind]
+		if info.cause == "" {
+			t.Errorf("the kind %s has no cause", kind)
+		}
+		table.AddRow("`"+string(kind)+"`", string(info.class), info.cause, info.advice)
 	}
-
-	before, got, _ := strings.Cut(string(text), header)
-	if *rewrite {
-		err, got = os.WriteFile(page, []byte(before+header+want), 0o644), want
-	}
-	if err != nil || got != want {
-		t.Errorf("%s is out of date: run 'make golden' (error: %v)", page, err)
-	}
+	table.Check(t, *rewrite)
 }
 
 func TestAdviceIgnoresTheWordsOfTheStore(t *testing.T) {
