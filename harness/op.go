@@ -134,8 +134,8 @@ type Op struct {
 	Evidence *Evidence `json:"evidence,omitempty"` // lines of faults, on completion
 }
 
-// An ErrorKind names an error of the harness itself, such as "no-client".
-// docs/reference/RUN-FILES.md lists the kinds. Later releases may add further ones.
+// An ErrorKind names an error of the harness itself, such as "no-client". Package history/errorkind
+// lists the kinds. Later releases may add further ones.
 type ErrorKind string
 
 // A Request has the options of one operation.

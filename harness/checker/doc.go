@@ -32,6 +32,14 @@
 // random seed, and read no clock except for the deadline of their context. The verdict is unknown
 // if a check was interrupted or had nothing to check.
 //
+// # Explanations
+//
+// The first sentence of an anomaly's explanation must state the violation by itself, because
+// summaries quote only that sentence. Package verdict/evidence turns the anomaly's operations into
+// a table, and adds the competing writes, the faults and the last reads of each node. So write
+// further sentences only for what the table cannot show, such as why one operation must precede
+// another.
+//
 // # How to add a checker
 //
 //  1. Write one file in the subpackage that fits: the kinds of anomalies as constants, and a
@@ -42,7 +50,7 @@
 //     function, and what a history must contain.
 //  3. Add litmus histories to testdata/litmus: a valid one, and one for each kind of anomaly, each
 //     with a comment that explains its verdict. 'make golden' writes the verdicts; review them.
-//     litmus_test.go fails until these exist and docs/dev/CHECKERS.md has a line for the checker.
+//     litmus_test.go fails until these exist and docs/dev/CHECKERS.md names the checker's oracle.
 //  4. Add it to the Checkers of the workloads that it should check, for example in
 //     workloads/cart/workload.go. If the store guarantees the property only in some modes, add a
 //     row to promises.go, and pass the checker to [Under]. Without a row, every anomaly makes a run

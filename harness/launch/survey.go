@@ -361,7 +361,8 @@ func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (
 }
 
 // withOneWayThroughCrashPoints keeps crash=degraded if the store takes writes while a node is down,
-// and otherwise crash=each. Both go through the same points.
+// and otherwise crash=each. Both go through the same points. With crash=each, writes have no quorum
+// once two of three nodes are held, so the third node may never come to the point.
 func withOneWayThroughCrashPoints(names []string, terms harness.Terms, nodes int) []string {
 	claim, _ := uptime.Parse(terms.Availability) // the run's preparation has checked it
 	takesWrites := claim.ToleratesDown(nodes, 1)

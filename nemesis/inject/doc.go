@@ -11,6 +11,9 @@
 // passed to package shaper. On real hosts faults apply to IPv4 and IPv6. In containers they apply
 // to IPv4, and link-local IPv6 is blocked from the start.
 //
+// Network faults use a packet filter rather than a proxy, because a proxy can corrupt the byte
+// streams that it delays, and sees only the connections that are routed through it.
+//
 // An [Inspector] sends probes, and reads those counters and the listening sockets, without starting
 // a process.
 //

@@ -8,8 +8,8 @@
 //	RESULTS  folder for results; default: "results" in the root of the suite's module
 //
 // So a plain "go test" simulates all specs, in virtual time and with the same result each time. It
-// writes no results, because it prints a command that repeats each run. "make test-kill" runs the
-// specs with that label in containers. Each of them then derives a seed of its own from SEED.
+// writes no results, because it prints a command that repeats each run. "make suite NAME=kill" runs
+// the specs with that label in containers. Each of them then derives a seed of its own from SEED.
 //
 // Each run prints a line for each step: the seed, faults as they are injected and healed, the
 // verdict and the path of the report. The suite decides whether the verdict is the expected one. It

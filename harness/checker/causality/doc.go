@@ -5,6 +5,10 @@
 // Each checker compares sets of writes from package index. Versions and contexts are those of the
 // Dynamo paper, sections 4.3 to 4.5.
 //
+// Contexts are opaque, so no checker decodes them. The rule that a single writer with the latest
+// context leaves one sibling needs no checker of its own: a violation is a false sibling for
+// [Sanity], or a stale read for [Recency].
+//
 // # Example
 //
 // These operations on one key run one after the other, and all succeed:

@@ -25,6 +25,9 @@
 // nobody read (search.go). A history satisfies a model only if some order of these writes has no
 // forbidden cycle. The problem is NP-complete, so the search may end with an unknown verdict.
 //
+// Most isolation models do not say when a commit must become visible, so a run also checks that no
+// committed write is lost at the end.
+//
 // Transactions have no predicate reads, so phantoms are not checked. Checkers are safe for
 // concurrent use, and the same history always gives the same finding.
 package isolation

@@ -19,7 +19,7 @@ import (
 	"cartwheel/harness"
 )
 
-// File is the name of the trace in a run's folder. Its fields are in docs/dev/SIMULATION.md.
+// File is the name of the trace in a run's folder. It has [Line] values, in order of time.
 const File = "trace.jsonl"
 
 // LinesMax is how many lines a run's folder keeps at most.

@@ -4,6 +4,6 @@
 // A [Figure] is one experiment. Vector clocks and rings are computed (packages ancestor and
 // strategy). Experiments that need a cluster run on the simulated one. So a seed gives the same
 // numbers on every machine. Results that depend on the speed of the machine are not here: "make
-// bench-buffer" and "make bench-admission" measure latency with the object buffer and with
-// background work.
+// bench NAME=buffer" and "make bench NAME=admission" measure latency with the object buffer and
+// with background work.
 package paper

@@ -12,8 +12,9 @@
 //	options.go   any options in any bucket, including invalid ones
 //	link.go      loses requests and answers, repeats old answers, and knows which writes took effect
 //
-// An injected fault makes the state of a key uncertain, so the first real error ends an episode.
-// In other workloads, the history checkers cover what happens after such errors.
+// An injected fault makes the state of a key uncertain, so the first real error ends an episode. So
+// the model cannot detect a bug that causes nothing but such errors. In other workloads, the
+// history checkers cover what happens after them.
 //
 // answers.go checks every response against the options of its request. plans.go stages membership
 // changes.

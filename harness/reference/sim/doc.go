@@ -20,4 +20,7 @@
 // It does not model races within one instant (one event happens at a time), CPU time, or timer
 // drift. A pause holds a node's messages, and stops each of its goroutines when that next reads a
 // clock, uses the disk or makes a call. Only gRPC's own timers keep running.
+//
+// The store must not read Config.Now or Config.Clock while it holds a mutex, because a pause would
+// then stop virtual time.
 package sim

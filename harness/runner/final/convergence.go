@@ -14,7 +14,10 @@ import (
 // has therefore converged only if repeated reads keep agreeing. These constants count the reads of
 // a key through all nodes together.
 const (
-	// agreeingReadsAtFirst is enough for a key whose reads have never disagreed.
+	// agreeingReadsAtFirst is enough for a key whose reads have never disagreed. A single stale key
+	// passes these reads with a chance of 9% if its stale replica answers a third of the reads, and
+	// of 53% if it answers a tenth. The reads of [keyReader.watchUntilDeadline] lower these chances
+	// to at most 1% and 28%.
 	agreeingReadsAtFirst = 6
 	// Any other key needs between agreeingReadsMin and agreeingReadsMax. Such keys are tested as a
 	// group, which needs agreeingReadsPerGroup: if one key disagrees, the count begins again for

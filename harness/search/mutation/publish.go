@@ -190,7 +190,7 @@ anomaly. A crash, a timeout, another checker or an unknown verdict does not coun
 faults after "not", the same seeds found nothing under those faults. A row keeps its measurement
 until its bug changes. [Checkers](../../../../docs/dev/CHECKERS.md#mutation-testing) says how to measure
 the rate for bugs outside this catalogue. [Guarantees](../../../../docs/store/GUARANTEES.md) says which
-guarantee each anomaly violates, and [Workloads](../../../../docs/store/WORKLOADS.md) explains the workloads.
+guarantee each anomaly violates, and "cartwheel targets cartwheel" explains the workloads.
 
 Each bug has a file in this folder of the source tree, which explains the bug and has its patch.
 The M bugs can occur in any such store, and the D bugs are specific to this store's design.

@@ -18,8 +18,9 @@ const (
 	// A failure with manyViolations would also show in a much slower build, and is worth a proof at once.
 	manyViolations = 40
 	// A difference between the builds counts if its chance is at most significanceLevel, divided by
-	// the number of times that any bug has recurred in the hunt's replays. So a store with many
-	// old bugs gets hardly more false regressions than a store with few.
+	// the number of times that any bug has recurred in the hunt's replays. So a store with many old
+	// bugs gets hardly more false regressions than a store with few. The shortest proof is three
+	// failures in three replays, against none in five replays of the baseline.
 	significanceLevel  = 0.06
 	failingReplaysMin  = 3 // replays of the current build that must fail
 	failingClustersMin = 2 // on which they must have run

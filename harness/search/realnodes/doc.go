@@ -15,23 +15,19 @@
 // log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
 // own.
 //
-// Further clusters run beside those rounds. Up to two go through the episodes (episodes.go). An extra
-// cluster helps to try every kind of fault, and then gets the untried crash points, and rounds of rapid
-// faults (rapid.go).
+// Further clusters run beside those rounds. Up to two go through the episodes (episodes.go). An
+// extra cluster helps to try every kind of fault, and then gets the untried crash points, and
+// rounds of rapid faults (rapid.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the
 // comparison has an answer (comparison.go, evidence.go, decision.go).
 //
-// To add a [roundSource], write a method of the planner in a file of its own, give its rounds a
-// [roundPurpose], and insert it into a list in sources.go. A source keeps no state. It reads the
-// log to see what it has done; if it needs a further fact about runs, add a field to [logEntry].
+// # Known failures
 //
-// A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
-// each choice is made is in weights.go, and testdata/choices.txt shows the effect.
-//
-// For example, a store loses writes in a power loss, which its list of known failures accepts as
-// "lost-write under power". A new bug also loses them after a kill:
+// A known failure can hide a second bug with the same symptom. For example, a store loses writes in
+// a power loss, which its list of known failures accepts as "lost-write under power". A new bug
+// also loses them after a kill:
 //
 //	seed 0, control run without faults: valid
 //	seed 0, under kill,pause,power: lost-write under power, known
@@ -39,4 +35,36 @@
 //
 // Seed 0 may have shown both bugs, but a power loss came before each lost write, so the list
 // matches. Every second draw therefore leaves out the faults of some failure, as seed 1 does.
+//
+// # Clusters and time
+//
+// Runs share a cluster, each on its own keys, so that the store's logs and tables age. Most
+// patterns use the full cluster, because only there can a fallback node take the place of an owner.
+//
+// A bug in crash recovery needs a fault at the right instant, so what counts is the number of
+// faults. Other bugs need a heavy load or a fault that the store detects, and frequent restarts
+// would reset the store's timers. A hunt therefore has both rapid faults and long ones, in separate
+// runs.
+//
+// The budget ends the load of a run, but never stops the run itself, because the runs that take
+// longest are those in which the store is stuck.
+//
+// # The comparison with a baseline
+//
+// A failure is a regression if the baseline fails less than half as often in replays, and the
+// difference is significant by Fisher's exact test. The run that found the failure is no evidence,
+// because it was selected for failing. A replay that passed counts only if it could have failed:
+// the same check came to a decision, its faults were verified, and it had enough successful writes.
+//
+// simulation_test.go measures how often these rules are wrong, and docs/reference/EVIDENCE.md has
+// the results. A new rule must improve those simulated hunts, or come with a test of a real case.
+//
+// # Extending the search
+//
+// To add a [roundSource], write a method of the planner in a file of its own, give its rounds a
+// [roundPurpose], and insert it into a list in sources.go. A source keeps no state. It reads the
+// log to see what it has done; if it needs a further fact about runs, add a field to [logEntry].
+//
+// A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
+// each choice is made is in weights.go, and testdata/choices.txt shows the effect.
 package realnodes

@@ -132,7 +132,9 @@ func (c *baselineComparison) bestTest(s *suspect) (best *replayTest) {
 }
 
 // rarelyRecursInReplays reports whether a failure has had its first replays, including one of its
-// whole run, and the replays of each test have missed it more often than not.
+// whole run, and the replays of each test have missed it more often than not. One miss is not
+// enough: in the simulated hunts, giving up after the first miss saves about a minute, but lets
+// three times as many commits with a new anomaly pass.
 func (c *baselineComparison) rarelyRecursInReplays(s *suspect) bool {
 	misses := 0
 	for _, test := range s.tests {

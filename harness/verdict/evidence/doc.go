@@ -5,4 +5,8 @@
 // they break. The table adds the facts that a reader needs to find the cause: the competing writes,
 // the context of each write, the faults, and what each node showed in the end. The table states
 // only what the history has, and no verdict depends on it.
+//
+// To find the cause of a lost write in a store with siblings, look between the last result that has
+// the write and the first that lacks it. A write there that had read the lost one would make the
+// loss legal. Faults before the write can matter too, because their effects can outlast them.
 package evidence

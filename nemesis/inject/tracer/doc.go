@@ -5,6 +5,9 @@
 // traced thread stops twice for each system call. For a function, it puts breakpoints into the
 // process's private copy of its code, and removes them before it holds a thread.
 //
+// With asynchronous I/O, a fault delays or fails io_submit, and not the later completion of the
+// request.
+//
 // All tracing is done by one thread of the server. When that exits, the kernel detaches and resumes
 // every traced thread, even if the server was killed. Breakpoints are removed when the server's
 // input ends, and after [BreakpointTimeout] in any case.

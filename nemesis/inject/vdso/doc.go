@@ -6,10 +6,12 @@
 // system call and adds the skew. The machine's clock, monotonic clocks and other processes are not
 // affected. Forked children inherit the patch; a new program is patched within one tick.
 //
-// The kernel still compares absolute deadlines with the true time. Serve therefore ends the waits
-// whose deadline has passed on the skewed clock (waits_linux.go). If the clock is behind, such a
-// wait returns early, and a program that keeps retrying it uses more CPU time. Each reading of a
-// clock is a system call during the skew, and so is slower than usual.
+// The kernel still compares absolute deadlines with the true time. With a clock that is ahead, a
+// call such as pthread_cond_timedwait would hang for the whole offset, and the store would seem not
+// to recover. Serve therefore ends the waits whose deadline has passed on the skewed clock
+// (waits_linux.go). If the clock is behind, such a wait returns early, and a program that keeps
+// retrying it uses more CPU time. Each reading of a clock is a system call during the skew, and so
+// is slower than usual.
 //
 // Serve cannot patch a 32-bit process, or a process that a debugger traces. The fault is then not
 // verified.
