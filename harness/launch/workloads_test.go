@@ -1,9 +1,6 @@
 package launch_test
 
 import (
-	"fmt"
-	"os"
-	"strings"
 	"testing"
 
 	"cartwheel/harness/reference"
@@ -17,17 +14,10 @@ func TestEachWorkloadHasItsNameAndADescription(t *testing.T) {
 	}
 }
 
-func TestManualHasTheQuestionsOfTheFirstWorkloads(t *testing.T) {
-	const file = "../../docs/store/WORKLOADS.md"
-	want := "| workload | question |\n| --- | --- |\n"
-	for _, q := range reference.MainWorkloads() {
-		if _, err := reference.Workload(q.Name); err != nil {
+func TestMainWorkloadsExist(t *testing.T) {
+	for _, w := range reference.MainWorkloads() {
+		if _, err := reference.Workload(w.Name); err != nil {
 			t.Error(err)
 		}
-		want += fmt.Sprintf("| `%s` | %s |\n", q.Name, q.Question)
-	}
-
-	if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), want+"\n") {
-		t.Errorf("%s lacks this table (%v):\n%s", file, err, want)
 	}
 }

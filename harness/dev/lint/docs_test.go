@@ -87,7 +87,7 @@ func TestDocsThatCodeNamesExist(t *testing.T) {
 
 func TestEveryFieldOfTargetFilesIsDocumented(t *testing.T) {
 	const page = "docs/reference/TARGET-FILES.md"
-	text, fields := readText(t, page)+readText(t, "docs/dev/BUILT-IN-STORES.md"), 0
+	text, fields := readText(t, page)+readText(t, "harness/target/builtin/README.md"), 0
 	for _, name := range filesEndingIn(t, ".go") {
 		if path.Dir(name) != "harness/target" || strings.HasSuffix(name, "_test.go") {
 			continue
