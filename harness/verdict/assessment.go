@@ -119,7 +119,8 @@ func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.Histor
 // WithHistorySummary adds to a result what needs no checker.
 func WithHistorySummary(res harness.Result, h *batch.History) harness.Result {
 	outline := h.Outline()
-	res.Stats, res.Latency = CountCompletions(h), latencyPercentiles(h)
+	res.Stats = CountCompletions(h)
+	res.Latency = latencyPercentiles(h, res.Stats.OK)
 	res.Phases, res.Faults = phaseRecords(outline), faultRecords(h)
 	res.Logged, res.NeverSucceeded = crash.LoggedEvents(outline), functionSuccessesOf(outline).neverSucceeded()
 	return res

@@ -25,11 +25,13 @@ func CountCompletions(h *batch.History) harness.Stats {
 }
 
 // latencyPercentiles returns nearest-rank percentiles of the latency of acknowledged operations.
-func latencyPercentiles(h *batch.History) harness.Latency {
-	acknowledged := h.Requests().Where(func(r batch.Request) bool { return r.Done.Kind == harness.OK })
-	took := make([]time.Duration, 0, acknowledged.Count())
-	for r := range acknowledged.All() {
-		took = append(took, r.Latency())
+// acknowledged is their number, for which it reserves memory.
+func latencyPercentiles(h *batch.History, acknowledged int) harness.Latency {
+	took := make([]time.Duration, 0, acknowledged)
+	for r := range h.Requests().All() {
+		if r.Done.Kind == harness.OK {
+			took = append(took, r.Latency())
+		}
 	}
 	if len(took) == 0 {
 		return harness.Latency{}

@@ -20,10 +20,11 @@ func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
 
 	took(1, harness.Fail, time.Hour)
 	took(harness.FinalProcess, harness.OK, time.Hour)
-	if got, want := latencyPercentiles(batch.Of(h)), (harness.Latency{P50: 500, P99: 990, P999: 999}); got != want {
+	want := harness.Latency{P50: 500, P99: 990, P999: 999}
+	if got := latencyPercentiles(batch.Of(h), 1000); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := latencyPercentiles(batch.Of(h[:1])); got != (harness.Latency{}) {
+	if got := latencyPercentiles(batch.Of(h[:1]), 0); got != (harness.Latency{}) {
 		t.Errorf("got %+v of nothing, want zero latencies", got)
 	}
 }

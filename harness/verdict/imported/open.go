@@ -127,7 +127,7 @@ func findHistoryFile(name string) (string, error) {
 
 // unpack returns the content of a file that may be packed with gzip or bzip2, even several times.
 func unpack(in io.Reader) (io.Reader, error) {
-	buffered := bufio.NewReader(in)
+	buffered := bufio.NewReaderSize(in, 64<<10) // the decoder of text asks for only 4 KiB at a time
 	head, err := buffered.Peek(3)
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
