@@ -63,7 +63,7 @@ func (c *Checker) normalize(
 	})
 
 	lines := 0
-	notes, err := src.forEach(func(op *harness.Op) error {
+	notes, err := src.readAhead(func(op *harness.Op) error {
 		if lines++; lines%100_000 == 0 {
 			batch.Progressf(ctx, "read %d history lines", lines)
 			if err := context.Cause(ctx); err != nil {
