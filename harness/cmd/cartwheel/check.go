@@ -82,6 +82,10 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			res, h, err := checkStoredRun(ctx, args[0], workload, promise, budget, m.Search)
 			defer h.Close()
 
+			if errors.Is(err, runner.ErrStored) && imported.IsJepsenHistory(args[0]) {
+				return fmt.Errorf("%w: %s is a history in Jepsen's format, which needs --model to say what to "+
+					"check, such as --model register", errUsage, args[0])
+			}
 			if errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}

@@ -254,6 +254,26 @@ func TestOtherFilesAreCheckedIfOneCannotBeRead(t *testing.T) {
 	}
 }
 
+func TestCheckAsksForModelOfJepsenHistory(t *testing.T) {
+	for _, c := range []struct{ file, text, arg, want string }{
+		{"history.edn", ednHistory("0 invoke write 1"), "history.edn", "needs --model"},
+		{"history.edn", ednHistory("0 invoke write 1"), ".", "needs --model"},
+		{"history.json", `{"type":"invoke","f":"read","process":0}`, "history.json", "needs --model"},
+		{"history.jsonl", `{"index":0}`, ".", `field "time" is missing`},
+		{"history.jsonl", "damaged", ".", "invalid character"},
+	} {
+		dir := t.TempDir()
+		if err := os.WriteFile(filepath.Join(dir, c.file), []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		code, out, stderr := cartwheel(nil, "check", filepath.Join(dir, c.arg))
+		if code != exitUsage || !strings.Contains(stderr, c.want) {
+			t.Errorf("%+v: got exit code %d, want %d and that text\n%s%s", c, code, exitUsage, out, stderr)
+		}
+	}
+}
+
 var ednHistory, jsonLines = importedtest.EDN, importedtest.JSONLines
 
 // checkText runs the command check on a history.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"regexp"
 	"slices"
 
@@ -36,16 +37,45 @@ var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 // some lines of a log unchanged, and these must not get a verdict.
 var beginsLikeBinary = regexp.MustCompile(`^.{0,7}[\x00\x{FFFD}]`)
 
-// newSource recognises the format of a file by its content, not by its name.
-func (c *Checker) newSource(ctx context.Context, file *historyFile) (source, error) {
-	text, err := file.text()
+// IsJepsenHistory reports whether a file, or the history in a folder, begins like a history in one
+// of Jepsen's formats. It is false for what cannot be read, and for a pipe, which it leaves alone.
+func IsJepsenHistory(name string) bool {
+	name, err := findHistoryFile(name)
 	if err != nil {
-		return source{}, err
+		return false
+	}
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return false
 	}
 
-	in := bufio.NewReaderSize(text, edn.HeadBytes)
-	switch head, err := in.Peek(edn.HeadBytes); {
-	case err != nil && !errors.Is(err, io.EOF):
+	file, err := openHistory(name)
+	if err != nil {
+		return false
+	}
+	defer file.close()
+
+	_, head, err := file.textWithHead()
+	return err == nil && (edn.Is(head) || edn.IsJSON(head))
+}
+
+// textWithHead is [historyFile.text], and also returns enough of the text to recognise its format.
+func (f *historyFile) textWithHead() (in io.Reader, head []byte, err error) {
+	text, err := f.text()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	buffered := bufio.NewReaderSize(text, edn.HeadBytes)
+	if head, err = buffered.Peek(edn.HeadBytes); err != nil && !errors.Is(err, io.EOF) {
+		return nil, nil, err
+	}
+	return buffered, head, nil
+}
+
+// newSource recognises the format of a file by its content, not by its name.
+func (c *Checker) newSource(ctx context.Context, file *historyFile) (source, error) {
+	switch in, head, err := file.textWithHead(); {
+	case err != nil:
 		return source{}, err
 	case beginsLikeBinary.Match(head):
 		return source{}, errors.New("it is not text in UTF-8: convert it, or unpack it unless it is packed " +
