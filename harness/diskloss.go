@@ -14,12 +14,12 @@ const (
 	LostAtHeal            // the node runs on the disk until the fault is healed
 )
 
-// DiskLoss reports whether and when the fault destroys data on disks: it corrupts a file, or
-// replaces a member whose disk is gone or holds an old state. A member that leaves gracefully hands
-// its data off and loses nothing.
+// DiskLoss reports whether and when the fault destroys data on disks: it corrupts a file, kills a
+// node that has its data only in memory, or replaces a member whose disk is gone or holds an old
+// state. A member that leaves gracefully hands its data off and loses nothing.
 func (f Fault) DiskLoss() DiskLoss {
 	switch {
-	case f.Disk != nil && f.Disk.AtRest():
+	case f.Disk != nil && f.Disk.AtRest(), f.Diskless:
 		return LostAtInject
 	case f.Disk != nil && f.Disk.HarmsFile(): // the node may notice when it is restarted
 		return LostAtHeal

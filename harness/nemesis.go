@@ -35,6 +35,8 @@ type Fault struct {
 	Intervention *Intervention `json:"intervention,omitempty"`
 	// kill: the nodes restart on the new version, see [Upgrader]
 	Upgrade bool `json:"upgrade,omitempty"`
+	// the store keeps nothing on disk, so the nodes that the fault kills lose their data
+	Diskless bool `json:"diskless,omitempty"`
 	// power: the seed that chooses the unsynced data that survives, see [PowerTearer]; 0: none does
 	Tear uint32 `json:"tear,omitempty"`
 	// crash, stall: where a thread is held. After a run it is the point that was reached.

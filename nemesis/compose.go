@@ -49,6 +49,7 @@ type supportedNemeses struct {
 	parts   []harness.Nemesis
 	skipped []harness.Skip
 	turns   *Turns
+	target  harness.Target
 }
 
 // Check succeeds if the cluster supports at least one of the nemeses, and drops the others.
@@ -57,7 +58,7 @@ func (s *supportedNemeses) Check(cl harness.Cluster) error {
 	var able []harness.Nemesis
 	s.skipped = nil
 	for _, n := range s.parts {
-		if err := checkImplicitNemesis(n, cl); err != nil {
+		if err := checkImplicitNemesis(n, cl, s.target); err != nil {
 			errs = append(errs, err)
 			s.skipped = append(s.skipped, harness.Skip{Kind: n.Name(), Why: oneLine(err)})
 			continue
@@ -82,9 +83,12 @@ func (s *supportedNemeses) Check(cl harness.Cluster) error {
 // An optInCluster says why a kind, or a fault KIND=NAME, is injected only if the user names it.
 type optInCluster interface{ OnlyByName(kind string) error }
 
-// checkImplicitNemesis checks a nemesis that the user did not name explicitly. A cluster may allow
-// some kinds only by name.
-func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster) error {
+// checkImplicitNemesis checks a nemesis that the user did not name explicitly. A cluster or a store
+// may allow some kinds only by name.
+func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster, t harness.Target) error {
+	if err := OnlyByNameForStore(t, n.Name()); err != nil {
+		return err
+	}
 	if c, ok := cl.(optInCluster); ok {
 		if refusalErr := c.OnlyByName(n.Name()); refusalErr != nil {
 			return refusalErr
@@ -95,6 +99,7 @@ func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster) error {
 
 // SetTarget passes the target to all nemeses, because Check has not selected any yet.
 func (s *supportedNemeses) SetTarget(t harness.Target) {
+	s.target = t
 	(&composedNemesis{parts: s.parts}).SetTarget(t)
 }
 

@@ -142,7 +142,7 @@ func (x *Crash) Check(c harness.Cluster) error {
 	if slices.ContainsFunc(x.Names, func(name string) bool {
 		return harness.Fault{Kind: CrashKind, Name: name}.Does(harness.DropsUnsynced)
 	}) {
-		return checkImplicitNemesis(new(Power), c)
+		return checkImplicitNemesis(new(Power), c, nil)
 	}
 	return nil
 }

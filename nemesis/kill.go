@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -31,6 +32,7 @@ type Kill struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	upgrading bool // the nodes start on an old version
+	diskless  bool // see [optional.Traits]
 	registryHolder
 	zonePlanner
 	layout harness.Layout // set by Check
@@ -97,6 +99,12 @@ func (k *Kill) Name() string { return killFaults.flagValue(k.Names) }
 
 func (k *Kill) kinds() []string { return []string{KillKind} }
 
+// SetTarget asks the target for the zones of its nodes, and whether they have disks.
+func (k *Kill) SetTarget(t harness.Target) {
+	k.zonePlanner.SetTarget(t)
+	k.diskless = optional.TraitsOf(t).Diskless
+}
+
 // Check requires a cluster that can kill and restart processes, and known fault names.
 func (k *Kill) Check(c harness.Cluster) error {
 	k.layout = harness.LayoutOf(c)
@@ -122,8 +130,16 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 		}
 	}
 
+	if k.diskless && len(names) == 0 {
+		names = singleNodeKills
+	}
+
 	drawn := killFaults.withFaults(explicitNodeMakers(names, nodes)).forLayout(k.layout).planFaults(r,
 		nodes, span, k.Timing, names)
+	if k.diskless {
+		confineSingleNodeKills(drawn, nodes)
+	}
+
 	for _, f := range k.assignZoneNodes(r, nodes, drawn) {
 		switch {
 		case f.Start < busy:

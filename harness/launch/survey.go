@@ -51,6 +51,8 @@ type Offer struct {
 	Known              failure.Known     // likewise
 	// Repairs is set if the store's model lets replicas differ until they are repaired.
 	Repairs bool
+	// Diskless is set if a node restarts without its data.
+	Diskless bool
 	// Exclusive is set if only one cluster can run at a time.
 	Exclusive bool
 	// Programs is set if each client is a process.
@@ -126,7 +128,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
 	o.EpisodeWorkloads, o.DataNodes = p.Env.Store.Info().ScriptWorkloads, len(episode.DataNodes(p.Nodes, p.Layout))
-	o.Programs = thirdparty.IsProgram(p.store.Protocol)
+	o.Programs, o.Diskless = thirdparty.IsProgram(p.store.Protocol), p.store.Diskless
 	o.CanAlternateFaults, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
 
 	o.StartsNodes = !j.hasExternalNodes() && !j.usesReferenceStore()
@@ -320,13 +322,19 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 	return errSurveyed
 }
 
-// whyOptIn says why a kind that traces processes is left out unless the user names it.
+// whyOptIn says why a kind is left out unless the user names it: it needs a disk that the store
+// lacks, or it traces the processes of attached nodes.
 func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
-	optIn, ok := c.(optional.FaultLimiter)
-	if !ok || !(harness.Fault{Kind: kind}).Does(harness.TracesCalls) || s.Test.Nemesis != engine.AllNemeses {
+	if s.Test.Nemesis != engine.AllNemeses {
 		return nil
 	}
-	return optIn.OnlyByName(kind)
+	if err := nemesis.OnlyByNameForStore(s.target, kind); err != nil {
+		return err
+	}
+	if optIn, ok := c.(optional.FaultLimiter); ok && (harness.Fault{Kind: kind}).Does(harness.TracesCalls) {
+		return optIn.OnlyByName(kind)
+	}
+	return nil
 }
 
 // supportedFaults returns the faults of a kind that the cluster and the store support. On nodes
@@ -335,7 +343,8 @@ func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
 	optIn, hasOptIn := c.(optional.FaultLimiter)
 	for _, m := range k.Faults {
-		if hasOptIn && optIn.OnlyByName(k.Name+"="+m.Name) != nil {
+		fault := k.Name + "=" + m.Name
+		if hasOptIn && optIn.OnlyByName(fault) != nil || nemesis.OnlyByNameForStore(s.target, fault) != nil {
 			continue
 		}
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {
@@ -346,7 +355,7 @@ func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (
 			continue
 		}
 		if t := s.Test; f.Role != nil {
-			t.Nemesis = fmt.Sprintf("%s=%s", k.Name, m.Name)
+			t.Nemesis = fault
 			if _, err := engine.PrepareRun(s.ctx, t, s.Env); err != nil {
 				continue
 			}

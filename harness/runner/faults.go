@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/timeline"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
 )
@@ -119,12 +120,22 @@ func (r *loadPhase) healAndAwaitNodes(
 	r.reportHealAndResample(f, *evidence)
 }
 
+// completeFault adds to a fault what its plan does not say, before the history records it.
+func (r *loadPhase) completeFault(f *harness.Fault) {
+	r.extendLinksToAddedNodes(f)
+	f.Diskless = r.killsDisklessNodes(*f)
+}
+
+func (r *loadPhase) killsDisklessNodes(f harness.Fault) bool {
+	return f.EndsProcesses() && optional.TraitsOf(r.opts.Target).Diskless
+}
+
 // injectFault injects and records a fault. It completes f with the links and the point that the
 // fault turns out to have.
 func (r *loadPhase) injectFault(
 	ctx context.Context, f *harness.Fault, evidence *harness.Evidence, triggeredBy harness.NodeID, delay time.Duration,
 ) {
-	r.extendLinksToAddedNodes(f)
+	r.completeFault(f)
 	r.runAndRecordFaultAction(*f, timeline.Inject, evidence, func() error {
 		defer r.rereads.trackFaultAction(*f, timeline.Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.

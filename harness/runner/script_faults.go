@@ -51,7 +51,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 	}
 
 	r := d.load
-	r.extendLinksToAddedNodes(&f)
+	r.completeFault(&f)
 	var e harness.Evidence
 	var healed atomic.Bool
 

@@ -165,7 +165,7 @@ func (r *loadPhase) awaitTrigger(ctx context.Context, f *harness.Fault) (trigger
 	// removal waits for a kill. Any other fault could no longer be healed.
 	reachable := slices.Contains(r.nodes, triggerNode) || expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
 		f.Does(harness.KillsNodes) && r.nodeRunningFaultCommand("membership") == triggerNode
-	if f.On.SameNode && reachable {
+	if f.On.SameNode && reachable && !r.killsDisklessNodes(*f) { // a second node may have the last copy
 		f.Nodes, f.Links = []harness.NodeID{triggerNode}, nil
 	}
 	return triggerNode

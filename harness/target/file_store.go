@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/layout"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/target/thirdparty"
 )
@@ -31,6 +32,8 @@ func (f *targetFile) settings() []thirdparty.Setting {
 	return all
 }
 
+func (f *targetFile) isDiskless() bool { return f.Data == layout.NoData }
+
 // modelNamed returns the consistency model that a valid file names, perhaps by an alias.
 func modelNamed(name string) harness.ConsistencyModel {
 	model, _ := harness.ParseConsistencyModel(name) // an empty name gives an empty model
@@ -47,6 +50,7 @@ func (f *targetFile) toStore(dir, version string, protocol thirdparty.Protocol) 
 			NodesMin:  max(1, f.Least),
 			Protocol:  protocol,
 			Functions: f.Functions,
+			Diskless:  f.isDiskless(),
 			Settings:  f.settings(),
 			Claims:    f.claims,
 			Crashes:   f.Crashes,
@@ -161,7 +165,6 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r engine.Session)
 	settings := thirdparty.TemplateSettings(r.Terms)
 	o := docker.Options{
 		Port:   f.Port,
-		Data:   f.Data,
 		Direct: f.Direct,
 		Custom: &docker.Custom{
 			User:          f.User,
@@ -185,6 +188,9 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r engine.Session)
 	}
 
 	o.Damage = f.Damage.options()
+	if !f.isDiskless() {
+		o.Data = f.Data
+	}
 	if f.Restart != "" && f.Restart != "no" {
 		o.Custom.RestartFor = r.Terms.TimeLimits.Startup
 	}

@@ -25,7 +25,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	f := *cmp.Or(s.composeTargetFile, &targetFile{Damage: damageSpec(s.Damage), Compose: &composeSpec{}})
 	c = f.composeProject(c)
 	f.Compose, f.Port, f.Data = &composeSpec{c.Files, c.Services, c.Without}, c.Port, c.Data
-	s.composeTargetFile = &f
+	s.composeTargetFile, s.Diskless = &f, f.isDiskless()
 	s.Admin.Membership = thirdparty.Admin{}.Membership // the file does not say how a node joins
 	s.Pods = &Pods{Composed: true}                     // also after an error, which other options may avoid
 
@@ -35,8 +35,8 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	if c.Port < 0 || c.Port > 65535 {
 		return s, fmt.Errorf("port %d: want 1 to 65535", c.Port)
 	}
-	if c.Data != "" && (!path.IsAbs(c.Data) || path.Clean(c.Data) == "/") {
-		return s, fmt.Errorf("data %q: want the absolute path of a directory in the container", c.Data)
+	if c.Data != "" && !f.isDiskless() && (!path.IsAbs(c.Data) || path.Clean(c.Data) == "/") {
+		return s, fmt.Errorf("data %q: want the absolute path of a directory in the container, or none", c.Data)
 	}
 	if len(c.Services) > 0 {
 		s.Roles = nil // flags override the target file

@@ -129,6 +129,17 @@ func (e Episode) Nemesis() string {
 	return strings.Join(kinds, ",")
 }
 
+// KillsDifferentNodes reports whether the episode has kills that do not all hit the same nodes.
+func (e Episode) KillsDifferentNodes() bool {
+	killed := map[group]bool{}
+	for _, s := range e.steps {
+		if s.action == Inject && s.fault.EndsProcesses() {
+			killed[s.fault.nodes] = true
+		}
+	}
+	return len(killed) > 1
+}
+
 // plannedTime returns the time that a schedule has for the i-th step.
 func plannedTime(i int) time.Duration { return time.Duration(i) * time.Second }
 

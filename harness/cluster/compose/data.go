@@ -13,6 +13,8 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/harness/cluster/layout"
 )
 
 var (
@@ -213,6 +215,8 @@ func (f *File) dataLocationNote(s types.ServiceConfig, dir string) string {
 	switch written := f.dataFilesFromTrial(s); {
 	case dir != "":
 		return "data in " + dir
+	case f.opts.Data == layout.NoData:
+		return "data only in memory"
 	case len(f.roles) == 0:
 		return "data in an unknown directory"
 	case len(written) > 0 && f.roles.Of(s.Name).Data == "":

@@ -103,8 +103,8 @@ func (f *File) nodePort(s types.ServiceConfig, image container.Config) (int, err
 // nodeDataDir returns a node's data directory, or why it has none.
 func (f *File) nodeDataDir(s types.ServiceConfig, image container.Config) (string, error) {
 	role, view := f.roles.Of(s.Name), f.restrictedToRole(s)
-	if role.Data == layout.NoData {
-		return "", fmt.Errorf("the role of service %s has no data", s.Name)
+	if role.Data == layout.NoData || f.opts.Data == layout.NoData {
+		return "", fmt.Errorf("service %s keeps no data on disk", s.Name)
 	}
 
 	// An image that runs all roles declares its volume also for those that do not write there.

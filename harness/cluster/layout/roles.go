@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// NoData as the Data of a [Role] says that its services keep nothing on disk.
+// NoData as the data directory of a store or of a [Role] says that its nodes keep nothing on disk.
 const NoData = "none"
 
 // A Role is an entry of the field roles in a target file. A zero Port or Data is inferred.

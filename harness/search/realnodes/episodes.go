@@ -37,6 +37,9 @@ func (p *planner) possibleEpisodes() []episode.Episode {
 		candidates = []episode.Episode{named}
 	}
 	return filter(candidates, func(e episode.Episode) bool {
+		if p.offer.Diskless && e.KillsDifferentNodes() { // it may destroy all copies of a key
+			return false
+		}
 		return !slices.ContainsFunc(parseFaultList(e.Nemesis()), func(f namedFault) bool {
 			return !slices.Contains(offered, f)
 		})

@@ -43,6 +43,20 @@ func TestEpisodesGoOnWhereEarlierHuntsHaveEnded(t *testing.T) {
 	}
 }
 
+func TestEpisodesOfADisklessStoreKillNoSecondNode(t *testing.T) {
+	for _, diskless := range []bool{false, true} {
+		p := plannerWithEpisodes(engine.Test{}, persistentState{})
+		p.offer.Diskless = diskless
+		has := func(name string) bool {
+			return slices.ContainsFunc(p.possibleEpisodes(), func(e episode.Episode) bool { return e.Name == name })
+		}
+		if !has("kill.returns") || has("kill.moves") == diskless {
+			t.Errorf("diskless: %t; has kill.returns: %t, has kill.moves: %t; want kill.moves only with disks",
+				diskless, has("kill.returns"), has("kill.moves"))
+		}
+	}
+}
+
 func TestPartsOfAHuntRunDifferentEpisodes(t *testing.T) {
 	seen := map[string]bool{}
 	for part := range 3 {

@@ -1,0 +1,42 @@
+package nemesis
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/optional"
+)
+
+// A node of a store without a disk restarts without its data, and no store states how soon it has
+// the data back. Kills of two nodes may therefore destroy all copies of a key, even if they are far
+// apart. So unless the user names other faults, a run kills only one node, however often.
+
+// singleNodeKills are the names of the kills that such a store gets by default.
+var singleNodeKills = []string{"one", "terminate"}
+
+// OnlyByNameForStore says why a kind, or a fault KIND=NAME, hits a store only if the user names it,
+// or returns nil.
+func OnlyByNameForStore(t harness.Target, fault string) error {
+	kind, name, isNamed := strings.Cut(fault, "=")
+	switch {
+	case !optional.TraitsOf(t).Diskless:
+		return nil
+	case kind == KillKind && isNamed && !slices.Contains(singleNodeKills, name):
+		return errors.New("the store has no disk, so this fault may destroy all copies of a key")
+	case !isNamed && slices.Contains([]string{DiskKind, PowerKind, CrashKind}, kind):
+		return errors.New("the store has no disk")
+	}
+	return nil
+}
+
+// confineSingleNodeKills moves all faults of [singleNodeKills] to the last node. The seed cannot
+// choose it, because a run's schedule is put together from several plans.
+func confineSingleNodeKills(faults []harness.Fault, nodes []harness.NodeID) {
+	for i, f := range faults {
+		if slices.Contains(singleNodeKills, f.Name) {
+			faults[i].Nodes = []harness.NodeID{nodes[len(nodes)-1]}
+		}
+	}
+}
