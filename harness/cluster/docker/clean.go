@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,23 +68,18 @@ const cleanRounds = 10
 
 func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error) {
 	var done Cleaned
-	machine, now := machineName(), time.Now()
 	runs, leases := map[string]bool{}, map[string]bool{}
 	var removeErr error
 	for round := range cleanRounds {
-		left, err := listObjects(ctx, cli, runFilter(""))
+		condemned, err := listRemovable(ctx, cli, scope == All)
 		if err != nil {
 			return done, fmt.Errorf("clean: %w", err)
 		}
-
-		condemned := left.filterByOwner(func(o ownerProcess) bool {
-			return scope == All || o.isGone(machine, now, isLeaseHolderGone)
-		})
 		if removeErr, done.Leaked = nil, 0; condemned.isEmpty() {
 			break
 		}
 
-		for _, path := range condemned.leasePaths(machine) {
+		for _, path := range condemned.leasePaths(machineName()) {
 			leases[path] = true
 		}
 
@@ -113,6 +109,15 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	return done, wrapError(err, "clean")
 }
 
+// listRemovable lists the objects of all runs, or of those whose process is gone.
+func listRemovable(ctx context.Context, cli *client.Client, all bool) (inventory, error) {
+	objects, err := listObjects(ctx, cli, runFilter(""))
+	machine, now := machineName(), time.Now()
+	return objects.filterByOwner(func(o ownerProcess) bool {
+		return all || o.isGone(machine, now, isLeaseHolderGone)
+	}), err
+}
+
 // ignoreNotFound returns the error of a removal, or nil if the object was already gone.
 func ignoreNotFound[T any](_ T, err error) error {
 	if errdefs.IsNotFound(err) {
@@ -123,7 +128,7 @@ func ignoreNotFound[T any](_ T, err error) error {
 
 // An engineObject is a container, network or volume that a run created.
 type engineObject struct {
-	id, run         string
+	id, name, run   string
 	owner           ownerProcess
 	userContainerID string // for a sidecar: the ID of the user's container
 	role            string
@@ -166,9 +171,9 @@ func (v inventory) leasePaths(machine string) []string {
 // listObjects finds all objects that match.
 func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inventory, error) {
 	var v inventory
-	object := func(id string, labels map[string]string) engineObject {
+	object := func(id, name string, labels map[string]string) engineObject {
 		return engineObject{
-			id: id, run: labels[labelRun], owner: ownerOf(labels),
+			id: id, name: name, run: labels[labelRun], owner: ownerOf(labels),
 			userContainerID: labels[labelAttached], role: labels[labelRole],
 		}
 	}
@@ -179,7 +184,7 @@ func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inven
 	}
 
 	for _, c := range containers {
-		v.containers = append(v.containers, object(c.ID, c.Labels))
+		v.containers = append(v.containers, object(c.ID, strings.TrimPrefix(cmp.Or(c.Names...), "/"), c.Labels))
 	}
 
 	networks, err := cli.NetworkList(ctx, network.ListOptions{Filters: f})
@@ -188,7 +193,7 @@ func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inven
 	}
 
 	for _, n := range networks {
-		v.networks = append(v.networks, object(n.ID, n.Labels))
+		v.networks = append(v.networks, object(n.ID, n.Name, n.Labels))
 	}
 
 	volumes, err := cli.VolumeList(ctx, volume.ListOptions{Filters: f})
@@ -197,7 +202,7 @@ func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inven
 	}
 
 	for _, vol := range volumes.Volumes {
-		v.volumes = append(v.volumes, object(vol.Name, vol.Labels))
+		v.volumes = append(v.volumes, object(vol.Name, vol.Name, vol.Labels))
 	}
 	return v, nil
 }

@@ -13,39 +13,55 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// removeImages removes our images with the given label, except those that a container uses. Users'
-// images that derive from ours inherit the label, and users may have added tags to ours. So it
-// removes only our own tags, and never by force. The engine deletes an image with its last tag
-// (Engine API, ImageDelete).
-func removeImages(ctx context.Context, cli *client.Client, label string) (removed int, err error) {
+// unusedImageTags lists the tags of our images with the given label, except for images that a
+// container uses. The containers in ignored do not count. Users' images that derive from ours inherit
+// the label, and users may have added tags to ours, so only our own tags are listed.
+func unusedImageTags(ctx context.Context, cli *client.Client, label string, ignored []engineObject) ([]string, error) {
 	containers, err := cli.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
-		return 0, fmt.Errorf("list containers: %w", err)
+		return nil, fmt.Errorf("list containers: %w", err)
 	}
+	containers = slices.DeleteFunc(containers, func(c container.Summary) bool {
+		return slices.ContainsFunc(ignored, func(o engineObject) bool { return o.id == c.ID })
+	})
 
 	images, err := cli.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("label", label))})
 	if err != nil {
-		return 0, fmt.Errorf("list images: %w", err)
+		return nil, fmt.Errorf("list images: %w", err)
 	}
 
+	var tags []string
 	for _, im := range images {
 		if slices.ContainsFunc(containers, func(c container.Summary) bool { return c.ImageID == im.ID }) {
 			continue
 		}
 		for _, name := range im.RepoTags {
-			if !isTagOfKind(name, im.Labels[labelImageKind]) {
-				continue
+			if isTagOfKind(name, im.Labels[labelImageKind]) {
+				tags = append(tags, name)
 			}
-			did, err := cli.ImageRemove(ctx, name, image.RemoveOptions{PruneChildren: true})
-			if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
-				continue // it was removed, or a container started using it, after the listing
-			}
-			if err != nil {
-				return removed, fmt.Errorf("remove image %s: %w", name, err)
-			}
-			if slices.ContainsFunc(did, func(d image.DeleteResponse) bool { return d.Deleted != "" }) {
-				removed++
-			}
+		}
+	}
+	return tags, nil
+}
+
+// removeImages removes the [unusedImageTags], never by force. The engine deletes an image with its
+// last tag (Engine API, ImageDelete).
+func removeImages(ctx context.Context, cli *client.Client, label string) (removed int, err error) {
+	tags, err := unusedImageTags(ctx, cli, label, nil)
+	if err != nil {
+		return 0, err
+	}
+
+	for _, name := range tags {
+		did, err := cli.ImageRemove(ctx, name, image.RemoveOptions{PruneChildren: true})
+		if errdefs.IsNotFound(err) || errdefs.IsConflict(err) {
+			continue // it was removed, or a container started using it, after the listing
+		}
+		if err != nil {
+			return removed, fmt.Errorf("remove image %s: %w", name, err)
+		}
+		if slices.ContainsFunc(did, func(d image.DeleteResponse) bool { return d.Deleted != "" }) {
+			removed++
 		}
 	}
 	return removed, nil

@@ -35,7 +35,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 		case name == "networks":
 			var all []network.Summary
 			for _, id := range ids {
-				all = append(all, network.Summary{ID: id, Labels: map[string]string{labelRun: id}})
+				all = append(all, network.Summary{ID: id, Name: id, Labels: map[string]string{labelRun: id}})
 			}
 			_ = json.NewEncoder(w).Encode(all)
 		default:
@@ -60,6 +60,16 @@ func TestCleanCountsALeakedNetworkAndRemovesTheRest(t *testing.T) {
 		total = total.Plus(done)
 		if want := (Cleaned{Runs: 1, Networks: 1, Leaked: 1}); err != nil || total != want {
 			t.Errorf("got %+v, %v; want %+v", total, err, want)
+		}
+	}
+}
+
+func TestPreviewCleanListsAndRemovesNothing(t *testing.T) {
+	t.Parallel()
+	cli, want := engineWithNetworks(t, "ordinary"), []string{"network ordinary"}
+	for range 2 {
+		if got, err := previewClean(t.Context(), cli, All); err != nil || !slices.Equal(got, want) {
+			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
 }

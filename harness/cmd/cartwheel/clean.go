@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -11,8 +12,13 @@ import (
 	"cartwheel/harness/finding/story"
 )
 
+// cleanFlags are the flags of the command clean.
+type cleanFlags struct {
+	all, images, kubernetes, dryRun bool
+}
+
 func (a *app) cleanCommand() *cobra.Command {
-	var all, images, kubernetes bool
+	var f cleanFlags
 	c := &cobra.Command{
 		Use:   "clean",
 		Short: "Remove containers and networks that killed runs left behind",
@@ -22,57 +28,108 @@ they are resumed or started again, and all faults are removed.
 
 If a run on Kubernetes was killed on this machine, it also cleans the current context.`,
 		Args: withUsageError(cobra.NoArgs),
-		RunE: func(c *cobra.Command, _ []string) (err error) {
-			if kubernetes {
-				return a.cleanKubernetes(c.Context(), all)
-			}
-			if killed, _ := kube.HasAbandonedRuns(); killed {
-				defer func() { err = errors.Join(err, a.cleanKubernetes(c.Context(), false)) }()
+		RunE: func(c *cobra.Command, _ []string) error {
+			if f.kubernetes {
+				return a.cleanKubernetes(c.Context(), f)
 			}
 
-			scopes := []docker.Scope{docker.Stale}
-			if all {
-				scopes = append(scopes, docker.All)
+			killed, _ := kube.HasAbandonedRuns()
+			err := a.cleanDocker(c.Context(), f)
+			if killed {
+				err = errors.Join(err, a.cleanKubernetes(c.Context(), cleanFlags{dryRun: f.dryRun}))
 			}
-			if images {
-				scopes = append(scopes, docker.Images)
-			}
-
-			var done docker.Cleaned
-			for _, scope := range scopes {
-				d, err := docker.Clean(c.Context(), scope)
-				if err != nil {
-					return err
-				}
-				done = done.Plus(d)
-			}
-
-			_, err = fmt.Fprintf(a.out, "removed what %s left: %s, %s, %s, %s\n",
-				story.Count(done.Runs, "run", "runs"),
-				story.Count(done.Containers, "container", "containers"),
-				story.Count(done.Networks, "network", "networks"),
-				story.Count(done.Volumes, "volume", "volumes"),
-				story.Count(done.Images, "image", "images"))
-			if err == nil && done.Released > 0 {
-				_, err = fmt.Fprintf(a.out, "repaired %s that runs were attached to: running, without faults\n",
-					story.Count(done.Released, "node", "nodes"))
-			}
-			if err != nil {
-				return fmt.Errorf("print what was removed: %w", err)
-			}
-
-			if done.Leaked > 0 {
-				return fmt.Errorf("the Docker Engine refuses to remove %s: restart Docker and "+
-					"try again; tests work in the meantime",
-					story.Count(done.Leaked, "empty network", "empty networks"))
-			}
-			return nil
+			return err
 		},
 	}
 
-	c.Flags().BoolVar(&all, "all", false, "also remove those of runs that are still going")
-	c.Flags().BoolVar(&images, "images", false, "also remove unused images; the next run builds them again")
-	c.Flags().BoolVar(&kubernetes, "k8s", false, "clean the current Kubernetes context instead of the Docker Engine")
+	c.Flags().BoolVar(&f.all, "all", false, "also remove those of runs that are still going")
+	c.Flags().BoolVar(&f.images, "images", false, "also remove unused images; the next run builds them again")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list what would be removed, and change nothing")
+	c.Flags().BoolVar(&f.kubernetes, "k8s", false, "clean the current Kubernetes context instead of the Docker Engine")
 	a.k8s.Options.Flags(c.Flags())
 	return c
+}
+
+func (a *app) cleanDocker(ctx context.Context, f cleanFlags) error {
+	scopes := []docker.Scope{docker.Stale}
+	if f.all {
+		scopes = append(scopes, docker.All)
+	}
+	if f.images {
+		scopes = append(scopes, docker.Images)
+	}
+
+	if f.dryRun {
+		objects, err := docker.PreviewClean(ctx, scopes...)
+		if err == nil {
+			a.printRemovable("the Docker Engine", objects)
+		}
+		return err
+	}
+
+	var done docker.Cleaned
+	for _, scope := range scopes {
+		d, err := docker.Clean(ctx, scope)
+		if err != nil {
+			return err
+		}
+		done = done.Plus(d)
+	}
+
+	a.print("removed what %s left: %s, %s, %s, %s",
+		story.Count(done.Runs, "run", "runs"),
+		story.Count(done.Containers, "container", "containers"),
+		story.Count(done.Networks, "network", "networks"),
+		story.Count(done.Volumes, "volume", "volumes"),
+		story.Count(done.Images, "image", "images"))
+	if done.Released > 0 {
+		a.print("repaired %s that runs were attached to: running, without faults",
+			story.Count(done.Released, "node", "nodes"))
+	}
+
+	if done.Leaked > 0 {
+		return fmt.Errorf("the Docker Engine refuses to remove %s: restart Docker and "+
+			"try again; tests work in the meantime",
+			story.Count(done.Leaked, "empty network", "empty networks"))
+	}
+	return nil
+}
+
+func (a *app) cleanKubernetes(ctx context.Context, f cleanFlags) error {
+	c, _, err := a.k8s.Connect("")
+	if err != nil {
+		return err
+	}
+	place := fmt.Sprintf("the Kubernetes context %q", c.Context)
+
+	if f.dryRun {
+		objects, err := c.PreviewClean(ctx, f.all)
+		if err != nil {
+			return fmt.Errorf("search %s: %w", place, err)
+		}
+		a.printRemovable(place, objects)
+		return nil
+	}
+
+	_, forget := kube.HasAbandonedRuns()
+	n, err := c.Clean(ctx, f.all)
+	if err != nil {
+		return fmt.Errorf("clean %s: %w", place, err)
+	}
+	forget()
+	a.print("removed what runs left in %s: %s", place, story.Count(n, "object", "objects"))
+	return nil
+}
+
+// printRemovable prints the result of a dry run.
+func (a *app) printRemovable(place string, objects []string) {
+	if len(objects) == 0 {
+		a.print("would remove nothing from %s", place)
+		return
+	}
+
+	a.print("would remove from %s:", place)
+	for _, object := range objects {
+		a.print("  %s", object)
+	}
 }

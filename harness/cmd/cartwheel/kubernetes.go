@@ -3,15 +3,12 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s"
-	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/finding/story"
 )
 
 // printRoleAndAccessChecks prints the RBAC role that a run needs. Check results are printed as YAML
@@ -71,21 +68,4 @@ func (a *app) printRoleAndAccessChecks(ctx context.Context, at attachFlags) erro
 
 func (at attachFlags) onKubernetes() bool {
 	return slices.ContainsFunc(at.selectors, func(to string) bool { return strings.HasPrefix(to, "k8s:") })
-}
-
-// cleanKubernetes removes the objects of ended runs from the current context. If all is set, it
-// also removes those of runs in progress.
-func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
-	c, _, err := a.k8s.Connect("")
-	if err != nil {
-		return err
-	}
-	_, forget := kube.HasAbandonedRuns()
-	n, err := c.Clean(ctx, all)
-	if err != nil {
-		return fmt.Errorf("clean the context %q: %w", c.Context, err)
-	}
-	forget()
-	a.print("removed what runs left in the Kubernetes context %q: %s", c.Context, story.Count(n, "object", "objects"))
-	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -59,15 +60,52 @@ func (c *Client) Remove(ctx context.Context, r Run) error {
 	return err
 }
 
-// Clean deletes the objects of runs whose process has exited, or of all runs. It searches all
-// namespaces if permitted, and otherwise the client's. It waits until the objects are gone, and
-// returns their number.
+// Clean deletes the objects of runs whose process has exited, or of all runs. It waits until the
+// objects are gone, and returns their number.
 func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
+	return c.inNamespacesToClean(ctx).deleteUntilGone(ctx, LabelRun, all)
+}
+
+// PreviewClean describes each object that [Client.Clean] would delete, and changes nothing.
+func (c *Client) PreviewClean(ctx context.Context, all bool) (objects []string, err error) {
+	c = c.inNamespacesToClean(ctx)
+	for _, r := range append([]Resource{Nodes}, createdResourceKinds...) {
+		found, err := c.listRemovable(ctx, r, LabelRun, all)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range found {
+			if r == Nodes {
+				objects = append(objects, "the cordon of the machine "+o.Name)
+			} else {
+				objects = append(objects, fmt.Sprintf("%s/%s in the namespace %s", r.Name, o.Name, o.Namespace))
+			}
+		}
+	}
+	return objects, nil
+}
+
+// inNamespacesToClean returns a client for all namespaces if that is permitted, and otherwise c.
+func (c *Client) inNamespacesToClean(ctx context.Context) *Client {
 	everywhere := c.InNamespace("")
 	if c.opts.Namespace != "" || apierrors.IsForbidden(everywhere.List(ctx, Pods, LabelRun, nil)) {
-		everywhere = c
+		return c
 	}
-	return everywhere.deleteUntilGone(ctx, LabelRun, all)
+	return everywhere
+}
+
+// listRemovable lists the selected objects of runs whose process has exited, or also of live ones.
+func (c *Client) listRemovable(
+	ctx context.Context, r Resource, selector string, live bool,
+) ([]metav1.PartialObjectMetadata, error) {
+	var found []metav1.PartialObjectMetadata
+	err := c.List(ctx, r, selector, &found)
+	if apierrors.IsForbidden(err) && r != Pods {
+		return nil, nil // a role has only the resources that its runs create
+	}
+	return slices.DeleteFunc(found, func(o metav1.PartialObjectMetadata) bool {
+		return !live && !docker.IsOrphaned(o.Annotations)
+	}), err
 }
 
 // deleteUntilGone deletes until it finds nothing, because a controller may still create a pod.
@@ -83,22 +121,14 @@ func (c *Client) deleteUntilGone(ctx context.Context, selector string, live bool
 
 	for _, r := range createdResourceKinds {
 		err := Await(ctx, func() (bool, error) {
-			var found []metav1.PartialObjectMetadata
-			err := c.List(ctx, r, selector, &found)
-			if apierrors.IsForbidden(err) && r != Pods {
-				return true, nil // a role has only the resources that its runs create
-			}
-			gone := true
+			found, err := c.listRemovable(ctx, r, selector, live)
 			for _, o := range found {
-				if !live && !docker.IsOrphaned(o.Annotations) {
-					continue
-				}
-				gone, seen[string(o.UID)] = false, true
+				seen[string(o.UID)] = true
 				if o.DeletionTimestamp == nil {
 					err = errors.Join(err, c.InNamespace(o.Namespace).Delete(ctx, r, o.Name))
 				}
 			}
-			return gone, err
+			return len(found) == 0, err
 		})
 		if err != nil {
 			return len(seen), fmt.Errorf("remove %s with the label %s: %w", r.Name, selector, err)

@@ -89,6 +89,10 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	want := []string{"jobs/ended in the namespace shop"}
+	if got, err := c.PreviewClean(t.Context(), false); !slices.Equal(got, want) || err != nil || len(jobs) != 2 {
+		t.Errorf("preview: got %q, %v, and %d jobs; want %q, and both jobs", got, err, len(jobs), want)
+	}
 	if n, err := c.Clean(t.Context(), false); n != 1 || err != nil || jobs["going"].Name == "" {
 		t.Errorf("removed %d, %v; left %v; want 1 removed and the running job left", n, err, jobs)
 	}
