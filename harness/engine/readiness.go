@@ -154,8 +154,8 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 			"likely cause. Check its protocol, its requests and the port: see docs/guides/CLIENTS.md."
 	case w.missingPeers.lasted > 0 && w.mayBeMissingKey:
 		text += "\nThe node fails to read a key that was never written. If the store always answers like this " +
-			"for a missing key, describe the answer in api.get.not-found. Otherwise check the addresses that " +
-			"the nodes have of each other."
+			"for a missing key, describe the answer in api.get.not-found, or let your client program report no " +
+			"value. Otherwise check the addresses that the nodes have of each other."
 	case w.missingPeers.lasted > 0:
 		text += "\nThe node answers, but seems to lack its peers, so the cluster's set-up is the likely cause. " +
 			"Check the addresses that the nodes have of each other."

@@ -15,7 +15,7 @@ var mismatchPattern = regexp.MustCompile(`(?i)malformed HTTP|BadStatusLine|HTTP/
 var ErrRedirect = errors.New("redirects need a client program")
 
 // ErrMayBeMissingKey marks the error of a read of a key that was never written.
-var ErrMayBeMissingKey = errors.New("if that is the answer for a missing key, describe it in api.get.not-found")
+var ErrMayBeMissingKey = errors.New("if that is the answer for a missing key")
 
 type mismatchError struct{ error }
 

@@ -144,7 +144,7 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 		return err
 	}
 
-	advice := storeerror.ErrMayBeMissingKey
+	advice := fmt.Errorf("%w, describe it in api.get.not-found", storeerror.ErrMayBeMissingKey)
 	r, err, request := e.reading, e.err, shorten(e.request, quotedBytesMax)
 	switch {
 	case e.answer.meaning == statusRedirect, e.answer.decodeErr != nil:
