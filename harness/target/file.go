@@ -17,7 +17,6 @@ type targetFile struct {
 	Name     string `yaml:"name"`
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
-	Todo     string `yaml:"todo"`
 
 	Availability     string            `yaml:"availability"`
 	DurableReplicas  string            `yaml:"durable-replicas"`
@@ -128,6 +127,10 @@ func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 	}
 	if root.Kind == yamlfile.Null {
 		return fail(errors.New("it is empty"))
+	}
+
+	if err := checkNoPlaceholder(root, ""); err != nil {
+		return fail(err)
 	}
 
 	problems := rewriteComposeSpellings(root)

@@ -39,7 +39,6 @@ const nodesMax = 64
 func (f *targetFile) validate() (all fieldProblems) {
 	all.require(namePattern.MatchString(f.Name), "name",
 		"%q: a name has 1 to 48 letters, digits, '.', '-' and '_', and begins with a letter or digit", f.Name)
-	all.require(f.Todo == "", "todo", "the file is not finished: %s; then delete this line", f.Todo)
 	f.checkClient(&all)
 	for name, values := range f.Settings {
 		all.require(len(values) > 0 && values[0] != thirdparty.AnyValue, "settings."+name,
@@ -103,8 +102,14 @@ func (f *targetFile) checkContainer(all *fieldProblems) {
 		f.Least, usual)
 	all.require(f.Port >= 1 && f.Port <= 65535 || f.Port == 0 && f.Compose != nil, "port",
 		"%d: want the clients' TCP port, 1 to 65535", f.Port)
-	all.require(f.Data == "" || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
-		"%q: want the absolute path of a directory in the container", f.Data)
+	all.require(f.Data == "" || f.isDiskless() || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
+		"%q: want the absolute path of a directory in the container, or none", f.Data)
+	all.require(!f.isDiskless() || len(f.Damage.Files)+len(f.Damage.Survives)+f.Damage.Nodes == 0, "damage",
+		`a store with "data: none" has no files to damage`)
+	for name, role := range f.Roles {
+		all.require(!f.isDiskless() || !strings.HasPrefix(role.Data, "/"), "data",
+			"none: but the role %s has the data directory %s", name, role.Data)
+	}
 	all.require(f.Pauses == "" || f.Pauses == "all" || f.Pauses == "main", "pauses",
 		"%q: want all (every process of a node) or main (the container's first one)", f.Pauses)
 

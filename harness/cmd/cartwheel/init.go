@@ -17,11 +17,12 @@ func (a *app) initCommand() *cobra.Command {
 		Short: "Write a target file and a nightly workflow for your store",
 		Long: `Writes cartwheel.yaml, and .github/workflows/cartwheel.yml at the root of the repository. The
 target file has what the project states in a compose file with several nodes, or else in a
-Dockerfile, a Go main package or Cargo.toml. Other values are marked as guesses. If init cannot tell
-how nodes find each other, it adds a line "todo", and the file is refused until you have done that.
+Dockerfile, a Go main package or Cargo.toml. Values that it has inferred are marked as guesses. What
+only you know, such as the store's guarantee, has the value FILL_IN, and the file is refused until
+you have replaced that. Run init again to list the lines that are left.
 
 The target file also says how to call the store: through the gRPC service in a .proto file, through
-the S3 API, or else through HTTP requests that you correct. For any other protocol, pass
+the S3 API or Redis's commands, or else through HTTP requests. For any other protocol, pass
 --client-program.
 
 A store that needs a runtime, such as Java, Python or Elixir, needs a Dockerfile or an image.
@@ -53,28 +54,27 @@ workflow, the new file gets another name.`,
 }
 
 func (a *app) printNextStepsAfterInit(r scaffold.Result) {
-	a.print("next:")
-	if r.Gap != "" {
-		a.print("- %s is not finished: %s.", r.Target, r.Gap)
-		a.print(`  Then delete its line "todo". docs/guides/YOUR-STORE.md has examples.`)
-	}
-	if len(r.Guesses) > 0 {
-		a.print("- these lines of %s are guesses; correct them where necessary:", r.Target)
-	}
-	for _, line := range r.Guesses {
-		a.print("    %s", line)
-	}
-
-	a.print("- set \"promises\" in %s to the consistency model of your store", r.Target)
+	a.printLinesToReview("Fill in these lines of "+r.Target+":", r.Unfilled)
+	a.printLinesToReview("Check these guesses in "+r.Target+":", r.Guesses)
 	if r.Client != "" {
-		a.print("- change do() in %s so that it calls your store; the field \"client\" must name that file.", r.Client)
-		a.print("  If your store has vector clocks and returns siblings, start from the")
-		a.print("  example docs/examples/siblings_client.py in cartwheel's manual instead.")
+		a.print("\nChange do() in %s so that it calls your store. If your store returns siblings, start from", r.Client)
+		a.print("docs/examples/siblings_client.py in cartwheel's manual instead.")
 	}
 
-	program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), plaintext.ShellWord(r.Target)
-	a.print("- add the folder \"results\" to .gitignore and .dockerignore")
-	a.print("- check the client and the cluster, and run a first test:")
-	a.print("    %s client check --target %s", program, target)
-	a.print("    %s test --target %s", program, target)
+	program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), ""
+	if r.Target != scaffold.TargetFile {
+		target = " --target " + plaintext.ShellWord(r.Target)
+	}
+	a.print("\nAdd the folder \"results\" to .gitignore and .dockerignore. Then run:")
+	a.print("  %s client check%s", program, target)
+	a.print("  %s test%s", program, target)
+}
+
+func (a *app) printLinesToReview(heading string, lines []scaffold.Line) {
+	if len(lines) > 0 {
+		a.print("\n%s", heading)
+	}
+	for _, line := range lines {
+		a.print("  %2d  %s\n        %s", line.Number, line.Field, line.Comment)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
@@ -32,7 +33,8 @@ func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next
 	for _, o := range option.Table {
 		ofStore := slices.Contains([]string{option.StoreGroup, option.TimeoutsGroup, option.CrashesGroup}, o.Group)
 		ownWorkload := o.Name == "workload" && strings.Contains(t.Workload, "/")
-		if !flags.Changed(o.Name) || !ownWorkload && (!ofStore || o.In&option.Hunt == 0) {
+		isDefault := o.Name == "target" && t.Target == launch.DefaultTargetFile(".") && !flags.Changed("client")
+		if !flags.Changed(o.Name) || isDefault || !ownWorkload && (!ofStore || o.In&option.Hunt == 0) {
 			continue
 		}
 		for _, value := range o.Values(t) {

@@ -36,6 +36,7 @@ func TestComposeStoreThatDoesNotSyncIsFoundAfterInit(t *testing.T) {
 	p := sourceProject(t)
 	p.env = append(p.env, "SYNC=no")
 	p.expect(0, "init")
+	p.shell(0, stateEventualConsistency)
 	p.expect(invalid, testPowerLoss+"--target cartwheel.yaml --verbose", "lost-write")
 }
 

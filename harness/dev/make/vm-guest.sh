@@ -26,6 +26,7 @@ run_test() {
 		;;
 	compose)
 		cartwheel init store &&
+			sed -i 's/^promises: FILL_IN/promises: eventual/' store/cartwheel.yaml &&
 			run --target store/cartwheel.yaml --workload unique --concurrency 3 --nemesis power=all \
 				--settle 20s
 		;;

@@ -3,8 +3,6 @@ package scaffold
 import (
 	"strings"
 	"testing"
-
-	stores "cartwheel/harness/target"
 )
 
 func TestTargetFileDescribesTheAPI(t *testing.T) {
@@ -89,7 +87,7 @@ message Item { string key = 1; string value = 2; }`
 					t.Errorf("want %s in:\n%s", want, text)
 				}
 			}
-			if _, err := stores.Read(r.Target); err != nil || r.Client != "" {
+			if _, err := readFilledIn(t, r); err != nil || r.Client != "" {
 				t.Errorf("got the client %q and %v, want a valid file without a client program", r.Client, err)
 			}
 		})

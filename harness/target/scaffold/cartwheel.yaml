@@ -1,8 +1,7 @@
-# Describes the store for "cartwheel test --target cartwheel.yaml".
+# Describes the store for the commands that you run in this directory.
 # All fields: docs/reference/TARGET-FILES.md in cartwheel's manual.
 name: [[.Name]]
-promises: [[.Model]]         # the consistency model to check: eventual, quorum (R + W > N), session,
-                           # linearizable, siblings, lww, or several, as in quorum+siblings
+[[.Model]]
 repair: automatic          # How does a replica get the writes that it has missed? automatic (by the
                            # store itself), never, or the command that an operator runs on each node
 [[range .Client]][[.]]

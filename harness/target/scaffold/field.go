@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"cartwheel/harness/target"
 )
 
 // A targetField is a line of the target file.
@@ -23,6 +25,11 @@ func guessedField(name, value, comment string) targetField {
 	return targetField{name, value, comment, true}
 }
 
+// unfilledField returns a field that the project does not state. The comment says what to write.
+func unfilledField(name, comment string) targetField {
+	return statedField(name, target.Placeholder, comment)
+}
+
 // fieldFromCandidates returns a field whose value is the first of some candidates, and a guess if
 // it has rivals.
 func fieldFromCandidates[T any](name, value, comment string, candidates []T) targetField {
@@ -33,6 +40,9 @@ func fieldFromCandidates[T any](name, value, comment string, candidates []T) tar
 	return guessedField(name, value, comment+"; others: "+others)
 }
 
+// guessPrefix begins the comment of a guess.
+const guessPrefix = "guess: "
+
 func (f targetField) String() string {
 	if f.comment == "" {
 		return strings.TrimRight(f.name+": "+f.value, " ")
@@ -40,7 +50,7 @@ func (f targetField) String() string {
 
 	comment := strings.Join(strings.Fields(f.comment), " ") // names of files may have line breaks
 	if f.guess {
-		comment = "guess: " + comment
+		comment = guessPrefix + comment
 	}
 	return fmt.Sprintf("%-26s # %s", f.name+": "+f.value, comment)
 }
@@ -69,4 +79,26 @@ func yamlCommand(literal []string, templates ...string) string {
 		items = append(items, yamlScalar(word))
 	}
 	return "[" + strings.Join(items, ", ") + "]"
+}
+
+// A Line is a line of a target file that needs the user's attention.
+type Line struct {
+	Number  int    // from 1
+	Field   string // with its value
+	Comment string
+}
+
+// linesToReview returns the lines of a target file that have a placeholder, and those that are marked
+// as guesses.
+func linesToReview(text string) (unfilled, guesses []Line) {
+	for i, line := range strings.Split(text, "\n") {
+		field, comment, _ := strings.Cut(strings.TrimSpace(line), " # ")
+		field = strings.TrimSpace(field)
+		if strings.HasSuffix(field, ": "+target.Placeholder) && !strings.HasPrefix(field, "#") {
+			unfilled = append(unfilled, Line{i + 1, field, comment})
+		} else if reason, isGuess := strings.CutPrefix(comment, guessPrefix); isGuess {
+			guesses = append(guesses, Line{i + 1, field, reason})
+		}
+	}
+	return unfilled, guesses
 }

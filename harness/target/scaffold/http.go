@@ -25,9 +25,17 @@ func (p *project) httpClientFields() []targetField {
 	}
 
 	// A method that the README does not list probably has the same path as the others.
-	route := " /kv/$key"
-	if _, path, isListed := strings.Cut(cmp.Or(calls["GET"], calls["PUT"]), " "); isListed {
-		route = " " + path
+	_, route, _ := strings.Cut(cmp.Or(calls["GET"], calls["PUT"], calls["POST"]), " ")
+	call := func(method, listed string) targetField {
+		if route == "" {
+			return unfilledField("    call", "the request, such as "+method+" /kv/$key; "+apiManual)
+		}
+		return statedField("    call", cmp.Or(listed, method+" "+route), "")
+	}
+
+	api := statedField("api", "", "")
+	if route != "" {
+		api = guessedField("api", "", "from the routes in README.md; "+apiManual)
 	}
 
 	value := statedField("    value", "$body", "the whole answer; or a field of JSON, such as data.value")
@@ -38,15 +46,15 @@ func (p *project) httpClientFields() []targetField {
 	}
 
 	return []targetField{
-		statedField("protocol", "http", "or grpc; for other protocols see docs/guides/CLIENTS.md"),
-		guessedField("api", "", "write your store's requests and answers below it; "+apiManual),
+		statedField("protocol", "http", "or grpc or redis; for other protocols see docs/guides/CLIENTS.md"),
+		api,
 		statedField("  get", "", ""),
-		statedField("    call", cmp.Or(calls["GET"], "GET"+route), ""),
+		call("GET", calls["GET"]),
 		value,
 		statedField("  put", "", ""),
-		statedField("    call", cmp.Or(calls["PUT"], calls["POST"], "PUT"+route), ""),
+		call("PUT", cmp.Or(calls["PUT"], calls["POST"])),
 		body,
 		statedField("  delete", "", "remove it if the store has none"),
-		statedField("    call", cmp.Or(calls["DELETE"], "DELETE"+route), ""),
+		call("DELETE", calls["DELETE"]),
 	}
 }

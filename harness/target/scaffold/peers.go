@@ -12,12 +12,6 @@ var (
 	peerEntry = regexp.MustCompile(`^(?:([\w-]+)([=@:]))?(https?://)?[\w.-]*:(\d+)$`)
 )
 
-// gapField keeps a target file from being used until the user has done its task.
-const (
-	gapField  = "todo"
-	peersTask = "tell each node its name and its peers, in command, environment or files"
-)
-
 // peersTemplate returns the value of a flag that lists peers, in the form that its default, its
 // help or the README shows. It returns "" without such an example, or if the example suggests that
 // peers use another port than clients.

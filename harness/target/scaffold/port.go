@@ -22,6 +22,7 @@ var (
 // chooseClientPort chooses the port for clients among those that a place states, or else among
 // those of the README or of configuration files. It prefers the port that the README uses most,
 // then the one on which most configuration files listen, and then one that is usual for HTTP.
+// Without any, the field is unfilled, and the number is one that a flag can choose.
 func (p *project) chooseClientPort(ports []int, place string) (targetField, int) {
 	uses, configured := map[int]int{}, p.configuredPorts()
 	readme, pattern := p.readFile("README.md"), localPort
@@ -57,7 +58,7 @@ func (p *project) chooseClientPort(ports []int, place string) (targetField, int)
 	case len(configured) > 0:
 		return likeliest(configured, "the configuration files")
 	}
-	return guessedField("port", "8001", "the port for clients; the project names no port"), 8001
+	return unfilledField("port", "the port on which a node serves clients"), 8001
 }
 
 // configuredPorts counts how often the project's configuration files tell the store to listen on

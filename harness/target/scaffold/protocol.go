@@ -27,7 +27,7 @@ func (p *project) redisClientFields() []targetField {
 		return nil
 	}
 	return []targetField{
-		guessedField("protocol", "redis", evidence),
+		guessedField("protocol", "redis", evidence+`; for other commands than GET and SET add "api"`),
 		statedField("functions", "[get, put, delete]", "remove it if the store also has EVAL, sets, lists and counters"),
 	}
 }

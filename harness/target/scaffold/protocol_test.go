@@ -19,7 +19,7 @@ func TestProtocolFollowsTheREADME(t *testing.T) {
 		if text := readFileOrEmpty(r.Target); !strings.Contains(text, "\n"+want+" ") {
 			t.Errorf("%q: want %q, got:\n%s", readme, want, text)
 		}
-		if _, err := readWithoutGap(t, r); err != nil {
+		if _, err := readFilledIn(t, r); err != nil {
 			t.Errorf("%q: %v", readme, err)
 		}
 	}

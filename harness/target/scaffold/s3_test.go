@@ -37,7 +37,7 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 		if c.user == "" {
 			continue
 		}
-		s, err := readWithoutGap(t, r)
+		s, err := readFilledIn(t, r)
 		if user := thirdparty.DefaultSettings(s.Settings)["user"]; err != nil || user != c.user {
 			t.Errorf("%q: got the user %q, %v; want %q", c.text, user, err, c.user)
 		}

@@ -33,10 +33,10 @@ type Options struct {
 
 // A Result says what is left for the user to do. Its paths begin as the directory's does.
 type Result struct {
-	Target  string
-	Client  string   // "" if the target file has a built-in client, or another program
-	Guesses []string // lines of a new target file
-	Gap     string   // what the user must add before a new target file can be used, or ""
+	Target string
+	Client string // "" if the target file has a built-in client, or another program
+	// The lines of the target file that the user must fill in before it runs, and those to check.
+	Unfilled, Guesses []Line
 }
 
 // Write creates the files for the project in a directory, and calls done for each. The workflow
@@ -72,7 +72,7 @@ func Write(ctx context.Context, dir string, o Options, done func(path string, ke
 		default:
 			fields, r.Client = p.builtInClientFields(ctx), ""
 		}
-		if text, err = p.renderTargetFile(ctx, fields, &r); err != nil {
+		if text, err = p.renderTargetFile(ctx, fields); err != nil {
 			return r, err
 		}
 	}
@@ -80,6 +80,8 @@ func Write(ctx context.Context, dir string, o Options, done func(path string, ke
 	if err := createIfAbsent(r.Target, text, 0o666, done); err != nil {
 		return r, err
 	}
+	r.Unfilled, r.Guesses = linesToReview(readFileOrEmpty(r.Target))
+
 	if strings.Contains(text, "\nbuild: "+cargoBuildFieldValue) {
 		if err := p.writeCargoDockerfile(dir, done); err != nil {
 			return r, err

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	stores "cartwheel/harness/target"
 )
 
 type files = map[string]string
@@ -132,7 +130,7 @@ func TestTargetFileIncludesTheOverrideFile(t *testing.T) {
 		"compose.yaml":          "services: {db: {image: store}}",
 		"compose.override.yaml": "services: {db: {scale: 4}}",
 	}), ".")
-	if s, err := stores.Read(r.Target); err != nil || s.Nodes != 4 {
+	if s, err := readFilledIn(t, r); err != nil || s.Nodes != 4 {
 		t.Errorf("got %d nodes, want 4: %v", s.Nodes, err)
 	}
 }

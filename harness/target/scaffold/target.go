@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+
+	"cartwheel/harness/target"
 )
 
-// renderTargetFile returns a target file that suits the project, and adds its guesses and its gap
-// to the result.
-func (p *project) renderTargetFile(ctx context.Context, client []targetField, r *Result) (string, error) {
+// renderTargetFile returns a target file that suits the project.
+func (p *project) renderTargetFile(ctx context.Context, client []targetField) (string, error) {
 	fields, cluster := p.fieldsFromCompose(ctx)
 	composed := true
 	if source, found := p.fieldsFromSource(ctx); fields == nil || found && !cluster {
@@ -23,18 +25,10 @@ func (p *project) renderTargetFile(ctx context.Context, client []targetField, r 
 		composed = false
 	}
 
-	for _, f := range slices.Concat(client, fields) {
-		if f.guess {
-			r.Guesses = append(r.Guesses, strings.TrimSpace(f.String()))
-		}
-		if f.name == gapField {
-			r.Gap = f.value
-		}
-	}
-
-	model := "eventual"
+	model := unfilledField("promises",
+		"linearizable, quorum (R + W > N), session, eventual, lww or siblings; see docs/guides/GUARANTEES.md")
 	if p.keepsSiblings {
-		model = "siblings"
+		model = guessedField("promises", "siblings", "the API has contexts; see docs/guides/GUARANTEES.md")
 	}
 	return renderTemplate(targetTemplate, map[string]any{
 		"Model":    model,
@@ -102,7 +96,7 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 		port, _ = p.chooseClientPort(im.ports, "EXPOSE in "+names[0])
 	}
 
-	data := statedField("# data", "/data", "the data directory, if the nodes have no volume or several")
+	data := statedField("# data", "/data", "the data directory, if the nodes have no volume or several; or none")
 	fields = []targetField{file, port, data}
 	if o.Roles != "" && !p.servesS3 { // the port of S3 shows which service is the gateway
 		fields = append(fields, guessedField("roles", o.Roles,
@@ -136,9 +130,14 @@ func (p *project) fieldsFromSource(ctx context.Context) (fields []targetField, f
 
 	data, dir := dataDirectory(name, im)
 	arguments, hasPeers := known.nodeArguments(number, dir, p.readFile("README.md"))
-	last := []targetField{port, data}
-	if !hasPeers || name != "" && len(im.entrypoint)+len(im.command) != 1 { // see commandFields
-		last = append(last, statedField(gapField, peersTask, "then delete this line"))
+	if name != "" && len(im.entrypoint)+len(im.command) != 1 { // the image does not run a bare program
+		arguments, hasPeers = nil, false
+	}
+
+	last := []targetField{chosenByArguments(port, strconv.Itoa(number), arguments), chosenByArguments(data, dir, arguments)}
+	if !hasPeers {
+		last = append(last, unfilledField("environment",
+			"each node's name and its peers; delete this line if you put them into command or files"))
 	}
 
 	if name != "" {
@@ -165,6 +164,15 @@ func (p *project) fieldsFromSource(ctx context.Context) (fields []targetField, f
 			statedField("# rebuild", "make", "builds the binary of an older commit, with which a hunt compares"))
 	}
 	return append(append(fields, command), last...), found
+}
+
+// chosenByArguments gives an unfilled field a value, if the arguments tell the node to use that value.
+func chosenByArguments(f targetField, value string, arguments []string) targetField {
+	passes := func(argument string) bool { return strings.Contains(argument, value) }
+	if f.value == target.Placeholder && slices.ContainsFunc(arguments, passes) {
+		return statedField(f.name, value, "as in command")
+	}
+	return f
 }
 
 // portsOfBuiltService returns the ports of a compose file that builds the project.
@@ -217,8 +225,7 @@ func (p *project) buildFieldValue(name string, im dockerfileStage) string {
 	return "{context: " + yamlScalar(dir) + ", dockerfile: " + yamlScalar(file) + "}"
 }
 
-// commandFields returns what an image runs. If the image runs a bare program, commands adds the
-// arguments that were guessed.
+// commandFields returns what an image runs, followed by the arguments that were guessed.
 func commandFields(dockerfile string, im dockerfileStage, arguments []string) (fields []targetField) {
 	if len(im.entrypoint) > 0 {
 		fields = append(fields, statedField("entrypoint", yamlCommand(im.entrypoint), "ENTRYPOINT in "+dockerfile))
@@ -227,7 +234,7 @@ func commandFields(dockerfile string, im dockerfileStage, arguments []string) (f
 	switch words := len(im.entrypoint) + len(im.command); {
 	case words == 0:
 		command.comment = dockerfile + " has no CMD, so the CMD of its base image runs"
-	case words == 1 && len(arguments) > 0:
+	case len(arguments) > 0:
 		command = guessedField("command", yamlCommand(im.command, arguments...), usualFlags)
 	case len(im.command) > 0:
 		command = statedField("command", yamlCommand(im.command), "CMD in "+dockerfile)
@@ -237,7 +244,8 @@ func commandFields(dockerfile string, im dockerfileStage, arguments []string) (f
 
 var dataWord = regexp.MustCompile(`(?i)data|storage|db|/var/lib/`)
 
-// dataDirectory returns a volume of the image, or else a directory that a variable names.
+// dataDirectory returns a volume of the image, or else a directory that a variable names. Otherwise
+// the field is unfilled, and the directory is one that a flag can choose.
 func dataDirectory(dockerfile string, im dockerfileStage) (targetField, string) {
 	var likely, others []string
 	for _, dir := range im.volumes {
@@ -258,5 +266,5 @@ func dataDirectory(dockerfile string, im dockerfileStage) (targetField, string) 
 			return guessedField("data", yamlScalar(dir), name+" in "+dockerfile), dir
 		}
 	}
-	return guessedField("data", "/data", "where a node keeps its data; disk faults act only here"), "/data"
+	return unfilledField("data", "the directory in which a node keeps its data, or none if it has no disk"), "/data"
 }

@@ -1,6 +1,7 @@
 package scaffold
 
 import (
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -29,44 +30,76 @@ func init() { flag.StringVar(&c.Dir, "data-dir", "./data", "where to store") }
 var nodeField = regexp.MustCompile(
 	`(?m)^((?:compose|build|module|binary|rebuild|entrypoint|command|port|data|roles): .*?) +# (guess)?`)
 
-// readWithoutGap reads a new target file, which must be refused for as long as it has a gap.
-func readWithoutGap(t *testing.T, r Result) (stores.Store, error) {
+// readFilledIn fills in a new target file and reads it. Before, the file must be refused with the
+// number of each unfilled line.
+func readFilledIn(t *testing.T, r Result) (stores.Store, error) {
 	t.Helper()
-	if _, err := stores.Read(r.Target); r.Gap != "" && (err == nil || !strings.Contains(err.Error(), r.Gap)) {
-		t.Errorf("got %v, want a refusal that names the gap", err)
+	_, refusalErr := stores.Read(r.Target)
+	for _, line := range r.Unfilled {
+		if want := fmt.Sprintf("line %d: ", line.Number); !strings.Contains(fmt.Sprint(refusalErr), want) {
+			t.Errorf("got %v, want a refusal of %q", refusalErr, want+line.Field)
+		}
 	}
-	text := strings.Replace(readFileOrEmpty(r.Target), "\ntodo:", "\n#", 1)
+
+	text := strings.NewReplacer(
+		"promises: FILL_IN", "promises: quorum", "port: FILL_IN", "port: 1", "data: FILL_IN", "data: none",
+		"environment: FILL_IN", "environment: {ID: a}", "call: FILL_IN", "call: POST /$key",
+	).Replace(readFileOrEmpty(r.Target))
 	if err := os.WriteFile(r.Target, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return stores.Read(r.Target)
 }
 
+func TestInitListsTheLinesThatAreLeft(t *testing.T) {
+	root := newRepository(t, files{"Dockerfile": "FROM scratch\nEXPOSE 80"})
+	r, _ := writeScaffoldWith(t, Options{}, root, "")
+
+	var got []string
+	lines := strings.Split(readFileOrEmpty(r.Target), "\n")
+	for _, line := range r.Unfilled {
+		got = append(got, strings.TrimSuffix(line.Field, ": FILL_IN"))
+		if !strings.Contains(lines[line.Number-1], line.Field) || line.Comment == "" {
+			t.Errorf("got %+v for the line %q", line, lines[line.Number-1])
+		}
+	}
+	if want := []string{"promises", "call", "call", "call", "data", "environment"}; !slices.Equal(got, want) {
+		t.Errorf("got the unfilled fields %q, want %q", got, want)
+	}
+
+	if s, err := readFilledIn(t, r); err != nil || !s.Diskless {
+		t.Errorf("got %v, and diskless: %t; want a store without a disk", err, s.Diskless)
+	}
+	if again, _ := writeScaffoldWith(t, Options{}, root, ""); again.Unfilled != nil {
+		t.Errorf("a second call lists %+v, want nothing", again.Unfilled)
+	}
+}
+
 func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
-	needsImage := []string{"build: .?", "port: 8001?", "data: /data?"}
+	needsImage := []string{"build: .?", "port: FILL_IN", "data: FILL_IN"}
 	for name, c := range map[string]struct {
 		has  files
 		dir  string
 		want []string // a guess ends with ?
 	}{
-		"nothing": {want: []string{"binary: ./kv?", "command: [kv]?", "port: 8001?", "data: /data?"}},
+		"nothing": {want: []string{"binary: ./kv?", "command: [kv]?", "port: FILL_IN", "data: FILL_IN"}},
 		"cgo, and a port in a configuration file": {
 			has: files{
 				"go.mod": "module kv", "main.go": program, "mem/c.go": "package mem\n\nimport \"C\"\n",
 				"conf/kv.yaml": "server:\n  webport: 7003\n  port: 7900 # for clients\n",
 			},
-			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7900?", "data: /data?"},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7900?", "data: FILL_IN"},
 		},
 		"ports for peers and for clients": {
 			has: files{
 				"Dockerfile":  "FROM scratch\nEXPOSE 8101 8102",
 				"conf/kv.yml": "kv:\n  dyn_listen: 0.0.0.0:8101\n  listen: 0.0.0.0:8102\n",
 			},
-			want: []string{"build: .", "port: 8102?", "data: /data?"},
+			want: []string{"build: .", "port: 8102?", "data: FILL_IN"},
 		},
 		"a port in a command of the README": {
 			has:  files{"README.md": "redis-cli -p 7481 GET a"},
-			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7481?", "data: /data?"},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7481?", "data: FILL_IN"},
 		},
 		"a cluster below tools": {
 			has: files{
@@ -95,7 +128,7 @@ func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
 				var d = flag.String("data", "./data.db", "")`},
 			want: []string{
 				"module: .", `command: [kv, '--peers={{list "NODE=ADDRESS:8001"}}', --data=/data/data.db]?`,
-				"port: 8001?", "data: /data?",
+				"port: 8001", "data: /data",
 			},
 		},
 		"only one node": {
@@ -142,21 +175,21 @@ CMD ["serve", "a, b"]`,
 		},
 		"a program with flags in an image": {
 			has:  files{"Dockerfile": "FROM scratch\nCMD [\"/kv\"]", "main.go": withFlags},
-			want: []string{"build: .", "command: [/kv, " + arguments, "port: 7100", "data: /data?"},
+			want: []string{"build: .", "command: [/kv, " + arguments, "port: 7100", "data: /data"},
 		},
 		"one main package": {
 			has: files{
 				"go.mod": "module kv", "cmd/kvd/main.go": withFlags,
 				"vendor/x/main.go": program, "make.go": "//go:build ignore\n\n" + program,
 			},
-			want: []string{"module: ./cmd/kvd", "command: [kv, " + arguments, "port: 7100", "data: /data?"},
+			want: []string{"module: ./cmd/kvd", "command: [kv, " + arguments, "port: 7100", "data: /data"},
 		},
 		"several main packages": {
 			has: files{
 				"go.mod": "module kv", "cmd/cli/main.go": program, "cmd/storage/main.go": program,
 				"README.md": "localhost:16686, then 127.0.0.1:5000 and localhost:5000",
 			},
-			want: []string{"module: ./cmd/storage?", "command: [kv]?", "port: 5000?", "data: /data?"},
+			want: []string{"module: ./cmd/storage?", "command: [kv]?", "port: 5000?", "data: FILL_IN"},
 		},
 		"Java": {
 			has:  files{"pom.xml": "", "src/main/java/Ring.java": "", "tools/gen/main.go": program},
@@ -169,15 +202,15 @@ CMD ["serve", "a, b"]`,
 		},
 		"C with scripts": {
 			has:  files{"kv.c": "", "tests/a.py": "", "tests/b.py": ""},
-			want: []string{"binary: ./kv?", "command: [kv]?", "port: 8001?", "data: /data?"},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: FILL_IN", "data: FILL_IN"},
 		},
 		"a Dockerfile in an unusual place": {
 			has:  files{"site/Dockerfile": "FROM debian"},
-			want: []string{"build: {context: ., dockerfile: site/Dockerfile}?", "port: 8001?", "data: /data?"},
+			want: []string{"build: {context: ., dockerfile: site/Dockerfile}?", "port: FILL_IN", "data: FILL_IN"},
 		},
 		"ports of the host": {
 			has:  files{"Dockerfile": "FROM debian\nEXPOSE 80:6666 127.0.0.1:81:6666/TCP 53:53/UDP"},
-			want: []string{"build: .", "port: 6666", "data: /data?"},
+			want: []string{"build: .", "port: 6666", "data: FILL_IN"},
 		},
 		"a new entry point drops an inherited command": {
 			has: files{"Dockerfile": `FROM debian AS base
@@ -185,7 +218,7 @@ SHELL ["bash", "-ec"]
 CMD ["test"]
 FROM base
 ENTRYPOINT kv`},
-			want: []string{"build: .", "entrypoint: [bash, '-ec', kv]", "port: 8001?", "data: /data?"},
+			want: []string{"build: .", "entrypoint: [bash, '-ec', kv]", "port: FILL_IN", "data: FILL_IN"},
 		},
 		"Rust": {
 			has: files{
@@ -193,7 +226,7 @@ ENTRYPOINT kv`},
 				"src/main.rs": "", "src/bin/cli.rs": "",
 			},
 			want: []string{
-				"build: {dockerfile: cartwheel.Dockerfile}?", "command: [ring]?", "port: 8001?", "data: /data?",
+				"build: {dockerfile: cartwheel.Dockerfile}?", "command: [ring]?", "port: FILL_IN", "data: FILL_IN",
 			},
 		},
 	} {
@@ -207,12 +240,13 @@ ENTRYPOINT kv`},
 				t.Errorf("got  %q\nwant %q", got, c.want)
 			}
 			if want := strings.Count(strings.Join(c.want, ""), "?"); len(r.Guesses) != want {
-				t.Errorf("got the guesses %q, want %d", r.Guesses, want)
+				t.Errorf("got the guesses %v, want %d", r.Guesses, want)
 			}
-			if text := strings.Join(got, " "); (r.Gap == "") != regexp.MustCompile("--peers|compose:").MatchString(text) {
-				t.Errorf("got the gap %q, want one only if nothing connects the nodes", r.Gap)
+			connected := regexp.MustCompile("--peers|compose:").MatchString(strings.Join(got, " "))
+			if strings.Contains(fmt.Sprint(r.Unfilled), "environment") == connected {
+				t.Errorf("got the unfilled lines %v, want the peers only if nothing connects the nodes", r.Unfilled)
 			}
-			if s, err := readWithoutGap(t, r); err != nil || s.Pods == nil {
+			if s, err := readFilledIn(t, r); err != nil || s.Pods == nil {
 				t.Errorf("the store cannot be started: %v", err)
 			}
 		})
@@ -224,8 +258,8 @@ func TestComposeFileThatLacksAVariableIsAGuess(t *testing.T) {
 		"compose.yaml": "services: {db: {image: '${KV_TEST_IMAGE:?}', scale: 3}}",
 		"Dockerfile":   "FROM scratch",
 	}), ".")
-	if len(r.Guesses) != 1 || !strings.HasPrefix(r.Guesses[0], "compose: . ") {
-		t.Errorf("got the guesses %q, want the compose file", r.Guesses)
+	if len(r.Guesses) != 1 || !strings.HasPrefix(r.Guesses[0].Field, "compose: .") {
+		t.Errorf("got the guesses %v, want the compose file", r.Guesses)
 	}
 }
 
@@ -234,8 +268,8 @@ func TestInitNamesTheRuntimeThatAnImageNeeds(t *testing.T) {
 		"build.gradle.kts": "Java", "pyproject.toml": "Python", "mix.exs": "Elixir",
 	} {
 		r, _ := writeScaffold(t, newRepository(t, files{file: ""}), ".")
-		if !strings.Contains(r.Guesses[0], "an image with "+want+": write a Dockerfile") {
-			t.Errorf("%s: got %q, want advice to write a Dockerfile with %s", file, r.Guesses, want)
+		if !strings.Contains(r.Guesses[0].Comment, "an image with "+want+": write a Dockerfile") {
+			t.Errorf("%s: got %v, want advice to write a Dockerfile with %s", file, r.Guesses, want)
 		}
 	}
 }

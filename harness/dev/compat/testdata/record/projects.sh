@@ -14,7 +14,10 @@ for kind in compose dockerfile module binary; do
 	mkdir $kind/.git # or the workflow goes to the root of this repository
 	"$programs/cartwheel" init $kind
 	rmdir $kind/.git
-	sed -i /^todo:/d $kind/cartwheel.yaml # as its user does, after finishing the file
+	# Finish the file, as its user does.
+	sed -i -e '/^todo:/d; /^environment: FILL_IN/d; s/^promises: FILL_IN/promises: eventual/' \
+		-e 's/^port: FILL_IN/port: 8001/; s,^data: FILL_IN,data: /data,' \
+		-e 's,call: FILL_IN .*such as \([^;]*\).*,call: \1,' $kind/cartwheel.yaml
 done
 for file in built.yaml composed.yaml ./*/cartwheel.yaml; do
 	"$programs/cartwheel" targets "./$file"

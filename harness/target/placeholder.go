@@ -1,0 +1,27 @@
+package target
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"cartwheel/internal/yamlfile"
+)
+
+// Placeholder is the value that "cartwheel init" gives a field which only the user can fill in. A
+// target file that still has one is refused.
+const Placeholder = "FILL_IN"
+
+// checkNoPlaceholder returns an error for each field at or below a path whose value is [Placeholder]
+// without quotes.
+func checkNoPlaceholder(n *yamlfile.Node, path string) error {
+	if n.Kind == yamlfile.Scalar && n.Text == Placeholder && !n.Quoted {
+		return fmt.Errorf("line %d: %s: replace %s, as the line's comment says", n.Line, path, Placeholder)
+	}
+
+	var errs []error
+	for _, name := range n.Names {
+		errs = append(errs, checkNoPlaceholder(n.Values[name], strings.TrimPrefix(path+"."+name, ".")))
+	}
+	return errors.Join(errs...)
+}
