@@ -245,7 +245,10 @@ func (a *app) startStoreAndCheckClient(ctx context.Context, j launch.Job, known 
 	if err == nil && a.verdict != harness.Invalid {
 		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
 		if len(j.Settings) == 0 && slices.Equal(storeFlagsOf(j.Test), []string{"target"}) {
-			next = "cartwheel test --target " + plaintext.ShellWord(j.Target)
+			next = "cartwheel test"
+			if j.Target != launch.DefaultTargetFile(".") {
+				next += " --target " + plaintext.ShellWord(j.Target)
+			}
 		}
 		a.print("Next, test the store under faults: %s", next)
 	}

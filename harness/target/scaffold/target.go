@@ -26,7 +26,7 @@ func (p *project) renderTargetFile(ctx context.Context, client []targetField) (s
 	}
 
 	model := unfilledField("promises",
-		"linearizable, quorum (R + W > N), session, eventual, lww or siblings; see docs/guides/GUARANTEES.md")
+		"the store's guarantee, such as linearizable, quorum or eventual; see docs/guides/GUARANTEES.md")
 	if p.keepsSiblings {
 		model = guessedField("promises", "siblings", "the API has contexts; see docs/guides/GUARANTEES.md")
 	}

@@ -56,7 +56,8 @@ func (a *answer) quote(bytesMax int) string {
 	for _, name := range a.outcomeHeaders() {
 		text += " (" + name + ": " + a.header.Get(name) + ")"
 	}
-	return shorten(text+" "+a.body, bytesMax)
+	body := strings.TrimPrefix(a.body, a.status+" ") // an error of Redis begins with its status
+	return shorten(text+" "+body, bytesMax)
 }
 
 var outcomeHeaderPattern = regexp.MustCompile(`(?i)error|warning|fail|retry-after|(status|result)$`)
