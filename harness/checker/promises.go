@@ -73,7 +73,7 @@ var guaranteeTable = []guarantee{
 		kinds:    []string{replica.LostWrite}, modes: siblingModes,
 		note: "while a disk that the operator has left to the cluster has the write or, for a delete, the sweep " +
 			"after it. Deleted values may return if the operator keeps the data of a fenced node. A simulation " +
-			"[knows what the disks held](../dev/SIMULATION.md#what-the-disks-held). In containers, a write is " +
+			"knows what the disks held. In containers, a write is " +
 			"exempt if the replicas that acknowledged it later lost their disks. Last-write-wins discards other " +
 			"writes by design",
 	},
@@ -256,6 +256,6 @@ var guaranteeTable = []guarantee{
 		property: "a sloppy read returns the writes that the same nodes acknowledged a second earlier",
 		checker:  "availability",
 		kinds:    []string{availability.HiddenWrite}, modes: siblingModes,
-		note: "checked during the [interventions](../dev/SIMULATION.md#the-simulated-operator) of a simulation",
+		note: "checked in a simulation, during the fault `operator=intervention`",
 	},
 }

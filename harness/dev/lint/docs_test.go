@@ -37,6 +37,21 @@ func TestLinksResolveInTheInstalledManual(t *testing.T) {
 	checkRelativeLinks(t)
 }
 
+// A page for users states the facts that users need, because docs/dev is written for contributors.
+func TestUserPagesDoNotLinkToDeveloperPages(t *testing.T) {
+	userPage := regexp.MustCompile(`^(README\.md|docs/(guides|reference|store)/)`)
+	for _, page := range filesEndingIn(t, ".md") {
+		if !userPage.MatchString(page) {
+			continue
+		}
+		for _, m := range markdownLink.FindAllStringSubmatch(prose(t, page), -1) {
+			if strings.HasPrefix(path.Join(path.Dir(page), m[1]), "docs/dev/") {
+				t.Errorf("%s links to %s: state the fact there instead", page, m[1])
+			}
+		}
+	}
+}
+
 // Other tests load or run the example files, so the guides must show exactly those files.
 func TestGuidesQuoteTheExampleFiles(t *testing.T) {
 	for example, guide := range map[string]string{
