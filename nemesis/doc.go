@@ -18,8 +18,8 @@
 //
 // If clusters already have the capability, the fault is one entry in the Faults of its kind, for
 // example in clock.go. Put it last and wrap it in asOptIn: a new default fault would change the
-// plans of stored seeds (golden_test.go). Then run "make golden", which writes the table in
-// docs/reference/FAULTS.md.
+// plans of stored seeds (golden_test.go). Then explain it in docs/reference/FAULTS.md. If only the
+// reference store has it, run "make golden" instead, which writes the list at the end of this text.
 //
 // # Add a way to disturb packets
 //
@@ -55,4 +55,36 @@
 // add a field to [harness.Fault] and a check to schedule.Validate. Checkers require no
 // availability from the store under an effect that they do not know: see ReachUnder in
 // harness/history/timeline/reach.go.
+//
+// # Faults of the reference store
+//
+// docs/reference/FAULTS.md describes the faults of any store. The reference store also has those
+// below. Except for the operator's tasks, a test injects them only if --nemesis names them.
+//
+//   - disk=bit-flips: simulated only: reads return flipped bits
+//   - disk=bad-hints: simulated only: a node writes corrupted hints
+//   - disk=bad-records: simulated only: a node writes corrupted records
+//   - disk=backup: simulated only: a node is restored from a backup
+//   - disk=no-database: simulated only: a node loses its databases, and keeps its other files
+//   - disk=bad-manifest: simulated only: a node cannot open its database
+//   - disk=disaster: simulated only: a restored and a wiped node meet before they reach the others
+//   - disk=full-all: reference store only: all disks are full
+//   - membership=tour: five members grow to seven, then shrink to four
+//   - membership=amid-leave: during a partition
+//   - membership=late-leave: as a partition ends
+//   - membership=rebuild: a node loses its disk and is rebuilt in place
+//   - membership=late-rebuild: a rebuild as a partition ends
+//   - membership=zombie: a replaced node comes back
+//   - membership=evict: a healthy member is replaced
+//   - membership=weigh: a member moves to another zone and owns more
+//   - membership=rewind: simulated only: a member comes back with an old disk
+//   - membership=abort: a change is aborted
+//   - membership=rivals: two operators commit at once
+//   - membership=move: simulated only: a member gets another address
+//   - operator=drain: a node refuses clients
+//   - operator=restore: a backup is restored over newer data
+//   - operator=backup: a node copies its disk
+//   - operator=misuse: invalid requests, which must be refused
+//   - operator=rotate: `sim-grpc` only: new certificates and token
+//   - operator=intervention: simulated only: any set of nodes is stopped, wiped, restored or full, and copies join
 package nemesis

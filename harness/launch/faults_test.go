@@ -12,35 +12,49 @@ import (
 	"cartwheel/nemesis"
 )
 
-var rewriteDocs = flag.Bool("rewrite", false, "update the tables of faults and stores in the manual")
+var rewriteDocs = flag.Bool("rewrite", false, "update the generated lists of faults and stores")
 
-const faultsFile = "../../docs/reference/FAULTS.md"
+func TestGoldenTableOfFaultSupport(t *testing.T) {
+	checkEndOfFile(t, "../../docs/reference/FAULTS.md", "\n## Injection and evidence\n\n", supportTable(t))
+}
 
-// The tables in docs/reference/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
-func TestGoldenFaults(t *testing.T) {
-	text, err := os.ReadFile(faultsFile)
+func TestGoldenFaultsOfTheReferenceStore(t *testing.T) {
+	var list strings.Builder
+	for _, k := range nemesis.Kinds() {
+		for _, f := range k.Faults {
+			if isForReferenceStore(k.Name, f.Doc, f.OptIn) {
+				fmt.Fprintf(&list, "//   - %s=%s: %s\n", k.Name, f.Name, f.Doc)
+			}
+		}
+	}
+
+	checkEndOfFile(t, "../../nemesis/doc.go", "\n// # Faults of the reference store\n", `//
+// docs/reference/FAULTS.md describes the faults of any store. The reference store also has those
+// below. Except for the operator's tasks, a test injects them only if --nemesis names them.
+//
+`+list.String()+"package nemesis\n")
+}
+
+// checkEndOfFile compares the text that follows a heading with want, or writes it with -rewrite.
+func checkEndOfFile(t *testing.T, file, heading, want string) {
+	t.Helper()
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	head, _, found := strings.Cut(string(text), faultsHead)
-	if !found {
-		t.Fatalf("%s has no section %q", faultsFile, strings.TrimSpace(faultsHead))
-	}
-
-	want := head + faultsHead + faultTables(t)
-	if *rewriteDocs {
-		if err := os.WriteFile(faultsFile, []byte(want), 0o644); err != nil {
+	before, got, found := strings.Cut(string(text), heading)
+	switch {
+	case !found:
+		t.Errorf("%s has no heading %q", file, strings.TrimSpace(heading))
+	case *rewriteDocs:
+		if err := os.WriteFile(file, []byte(before+heading+want), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		return
-	}
-	if string(text) != want {
-		t.Errorf("the tables in %s are not what package nemesis says: run 'make golden'", faultsFile)
+	case got != want:
+		t.Errorf("the end of %s is not what package nemesis says: run 'make golden'", file)
 	}
 }
-
-const faultsHead = "\n## Faults of the reference store\n"
 
 var roleFaults = []string{harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder}
 
@@ -48,28 +62,6 @@ func isForReferenceStore(kind, doc string, onlyByName bool) bool {
 	return kind == nemesis.OperatorKind || kind == nemesis.MembershipKind && onlyByName ||
 		strings.HasPrefix(doc, "simulated only") ||
 		strings.HasPrefix(doc, "reference store only")
-}
-
-func faultTables(t *testing.T) string {
-	t.Helper()
-	var names strings.Builder
-	for _, k := range nemesis.Kinds() {
-		for _, f := range k.Faults {
-			if isForReferenceStore(k.Name, f.Doc, f.OptIn) {
-				fmt.Fprintf(&names, "| `%s=%s` | %s |\n", k.Name, f.Name, f.Doc)
-			}
-		}
-	}
-
-	return `
-Except for the operator's tasks, a test injects these faults only if you name them.
-
-| fault | effect |
-| --- | --- |
-` + names.String() + `
-## Injection and evidence
-
-` + supportTable(t)
 }
 
 func TestManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 // describeReferenceWorkloads writes what each workload of the reference store does and requires.
 func describeReferenceWorkloads(b *strings.Builder) {
-	b.WriteString("\nWorkloads, for --workload NAME; docs/store/WORKLOADS.md says how to vary and combine them\n")
+	b.WriteString("\nWorkloads, for --workload NAME; 'go doc cartwheel/workloads' says how to vary and combine them\n")
 	for _, name := range reference.WorkloadNames() {
 		w, _ := reference.Workload(name) // every listed workload exists
 		if w.Control {

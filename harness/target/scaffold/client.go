@@ -4,7 +4,7 @@
 //
 // Copy it, change what do says to the store, and try it:
 //
-//	cartwheel client check --target cartwheel.yaml
+//	cartwheel client check
 package main
 
 import (

@@ -2,7 +2,7 @@
 """A client for cartwheel, of a store that speaks HTTP: GET, PUT and DELETE of /kv/KEY.
 
 Copy it, change what do() says to the store, and try it:
-    cartwheel client check --target cartwheel.yaml
+    cartwheel client check
 """
 import http.client
 import json
