@@ -163,7 +163,7 @@ suite/membership: go ## test the reference store while nodes are added, removed 
 suite/soak: go ## test the reference store in long runs that resize it under partitions
 	@TIME=$(or $(TIME),3m) $(scripts)/suites.sh soak 2
 
-coverage = go run ./harness/cmd/cartwheel coverage "$(RESULTS)"
+coverage = go run ./harness/dev/cartwheel-dev coverage "$(RESULTS)"
 
 .PHONY: suite/chaos
 suite/chaos: go ## test the reference store under all kinds of faults at once

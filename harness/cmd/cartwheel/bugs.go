@@ -18,8 +18,8 @@ func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 	f.StringVar(&b.Overlay, overlay.Name, "", overlay.Usage)
 }
 
-const mutantUsage = "build the store with this seeded bug, such as M48; " +
-	"harness/search/mutation/catalogue/README.md lists them"
+const mutantUsage = "build the store with this seeded bug, such as M48, also to replay or " +
+	"shrink a run that had it; harness/search/mutation/catalogue/README.md lists them"
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
 func addBuiltBugFlags(f *pflag.FlagSet, j *launch.Job) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
@@ -71,6 +72,17 @@ the address of the store.`,
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
 		Args: withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) (err error) {
+			// COMMAND and --at override the variables of the flags that they stand for.
+			if err := a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
+				if f.Name == "client" {
+					return len(args) == 0
+				}
+				o, _ := option.Lookup(f.Name)
+				return o.In&option.ClientCheck != 0 && len(at) == 0
+			}); err != nil {
+				return err
+			}
+
 			if known.Known, err = failure.ReadKnown(known.file); err != nil {
 				return fmt.Errorf("%w: %v", errUsage, err)
 			}

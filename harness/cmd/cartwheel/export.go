@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -88,7 +89,14 @@ tools can read. That format has no deletes and no siblings, so a history with ei
 			case !c.Flags().Changed("key") && len(keys) > 1 && !otherModel:
 				a.progressf("%d keys: Knossos checks one register, so give it one with --key", len(keys))
 			}
-			return edn.Write(a.out, h)
+
+			// A history that is refused leaves no half of a file.
+			var converted bytes.Buffer
+			if err := edn.Write(&converted, h); err != nil {
+				return fmt.Errorf("%w: %w", errUsage, err)
+			}
+			_, err = converted.WriteTo(a.out)
+			return err
 		},
 	}
 

@@ -32,8 +32,8 @@ were inconclusive.`,
   cartwheel findings redis/failover --count 1
   cartwheel findings nats ./my-store.yaml`,
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			if r.Count < 1 || r.Workers < 1 {
-				return fmt.Errorf("%w: --count and --workers must be positive", errUsage)
+			if r.Count < 1 {
+				return fmt.Errorf("%w: --count must be positive", errUsage)
 			}
 			if r.Findings, err = findings.Select(args); err == nil && record != "" {
 				_, err = findings.LoadRows(record)
@@ -73,7 +73,6 @@ were inconclusive.`,
 	f.BoolVar(&list, "list", false, "only list the findings")
 	f.IntVar(&r.Count, "count", 3, "runs of each finding, and of its control")
 	f.Uint64Var(&r.Seed, "seed", 0, "seed of the first of these runs (default: a new one)")
-	f.IntVar(&r.Workers, "workers", 1, "findings that run at the same time")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&record, "record", "", "update the counts in this JSON file")
 	return c

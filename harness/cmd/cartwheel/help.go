@@ -17,15 +17,15 @@ type helpGroup struct{ title, names string }
 
 var commandGroups = []helpGroup{
 	{"Test a store", "init test hunt regress findings targets client doctor clean"},
-	{"Examine results", "serve check replay shrink compare coverage export"},
-	{"Develop the reference store (most need a checkout)", "sim mutants anomaly paper images"},
+	{"Examine results", "serve check replay shrink export"},
+	{"Develop cartwheel (most need a checkout)", strings.Join(developerCommands, " ")},
 	{"Other", "version help"},
 }
 
 // flagGroups has the flags that only some commands define. Those in [option.Table] name their group
 // themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
-	{"Seeds", "budget deadline baseline known state fail-fast seeds first workers limit keep-going allow-unknown"},
+	{"Seeds", "budget deadline baseline overtime known state fail-fast seeds first workers limit keep-going allow-unknown"},
 	{option.StoreGroup, ""},
 	{option.LoadGroup, "count"},
 	{option.ResultsGroup, "junit summary verbose"},
@@ -72,11 +72,14 @@ func subcommandsHelp(c *cobra.Command) (text string) {
 	}
 
 	for _, g := range commandGroups {
-		text += "\n " + g.title + "\n"
+		lines := ""
 		for name := range strings.FieldsSeq(g.names) {
-			if sub, _, err := c.Find([]string{name}); err == nil {
-				text += line(sub)
+			if sub, _, err := c.Find([]string{name}); err == nil && !sub.Hidden {
+				lines += line(sub)
 			}
+		}
+		if lines != "" {
+			text += "\n " + g.title + "\n" + lines
 		}
 	}
 	return text

@@ -83,17 +83,21 @@ var realNodeHuntDefaults = map[string]string{
 	"time": "drawn for each run",
 }
 
-// addHelpAll gives all commands the flag --help-all, and shortens --help for some.
-func addHelpAll(root *cobra.Command) {
+// addHelpFlags gives all commands the flags --help-all and --help-dev, and shortens --help for some.
+func addHelpFlags(root *cobra.Command) {
 	full := root.HelpFunc()
 	for _, c := range withSubcommands(root) {
 		short, has := shortHelps[c.Name()]
 		c.InitDefaultHelpFlag()
-		all := c.Flags().VarPF(c.Flags().Lookup("help").Value, "help-all", "", "help with all flags")
-		all.NoOptDefVal, all.Hidden = "true", !has
-		all.Annotations = map[string][]string{runflags.CommandLineOnly: nil}
+		all := addHelpVariant(c, "help-all", "help with all flags")
+		dev := addHelpVariant(c, "help-dev", "help with the commands and flags for cartwheel's developers")
+		all.Hidden, dev.Hidden = !has, true
+
 		c.SetHelpFunc(func(asked *cobra.Command, args []string) {
-			if has && asked == c && !all.Changed {
+			if dev.Changed {
+				setDeveloperHelpHidden(root, false)
+			}
+			if has && asked == c && !all.Changed && !dev.Changed {
 				short.print(c)
 			} else {
 				full(asked, args)
@@ -105,6 +109,14 @@ func addHelpAll(root *cobra.Command) {
 			}
 		}
 	}
+}
+
+// addHelpVariant adds a flag that also sets --help.
+func addHelpVariant(c *cobra.Command, name, usage string) *pflag.Flag {
+	f := c.Flags().VarPF(c.Flags().Lookup("help").Value, name, "", usage)
+	f.NoOptDefVal = "true"
+	f.Annotations = map[string][]string{runflags.CommandLineOnly: nil}
+	return f
 }
 
 // withSubcommands returns a command and all commands below it.

@@ -1,35 +1,91 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"cartwheel/workloads/kv"
 )
 
 // A command or flag that is in no group would be missing from the help.
 func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
-	_, overview, _ := cartwheel(nil, "--help")
-	_, overview, _ = strings.Cut(overview, "Available Commands:")
-	for _, c := range new(app).rootCommand().Commands() {
+	for helpFlag, forUsers := range map[string]bool{"--help-all": true, "--help-dev": false} {
+		root := new(app).rootCommand()
+		setDeveloperHelpHidden(root, forUsers)
+		_, overview, _ := cartwheel(nil, helpFlag)
+		_, overview, _ = strings.Cut(overview, "Available Commands:")
+
+		for _, c := range root.Commands() {
+			if c.Hidden {
+				continue
+			}
+			if n := strings.Count(overview, "\n  "+c.Name()+" "); n != 1 {
+				t.Errorf("%s lists %s %d times, want once", helpFlag, c.Name(), n)
+			}
+			_, help, _ := cartwheel(nil, c.Name(), helpFlag)
+			if strings.Contains(help, "(default 0s)") {
+				t.Errorf("%s shows a default that means none:\n%s", c.Name(), help)
+			}
+			c.Flags().VisitAll(func(f *pflag.Flag) {
+				line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + `[ \[]`)
+				if n := len(line.FindAllString(help, -1)); n != 1 && !f.Hidden {
+					t.Errorf("%s %s lists --%s %d times, want once", c.Name(), helpFlag, f.Name, n)
+				}
+			})
+		}
+	}
+}
+
+func TestHelpCompletionAndManPagesHideWhatOnlyDevelopersNeed(t *testing.T) {
+	manDir := t.TempDir()
+	expectOutput(t, []string{"man", manDir}, exitValid)
+	pages, _ := filepath.Glob(filepath.Join(manDir, "*"))
+	texts := map[string]string{}
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		texts[page] = string(text)
+	}
+
+	for _, c := range withSubcommands(new(app).rootCommand()) {
 		if c.Hidden {
 			continue
 		}
-		if n := strings.Count(overview, "\n  "+c.Name()+" "); n != 1 {
-			t.Errorf("%s is listed %d times, want once", c.Name(), n)
+		path := strings.Fields(c.CommandPath())[1:]
+		for _, args := range [][]string{
+			slices.Concat(path, []string{"--help"}),
+			slices.Concat(path, []string{"--help-all"}),
+			slices.Concat([]string{"__complete"}, path, []string{""}),
+			slices.Concat([]string{"__complete"}, path, []string{"--"}),
+		} {
+			texts[strings.Join(args, " ")] = expectOutput(t, args, exitValid)
 		}
-		_, help, _ := cartwheel(nil, c.Name(), "--help-all")
-		if strings.Contains(help, "(default 0s)") {
-			t.Errorf("%s shows a default that means none:\n%s", c.Name(), help)
-		}
-		c.Flags().VisitAll(func(f *pflag.Flag) {
-			line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + `[ \[]`)
-			if n := len(line.FindAllString(help, -1)); n != 1 && !f.Hidden {
-				t.Errorf("%s --%s is listed %d times, want once", c.Name(), f.Name, n)
-			}
-		})
 	}
+
+	commands := "(" + strings.Join(developerCommands, "|") + ")"
+	flags := "(" + strings.Join(developerFlags, "|") + "|overlay|quorum|read-quorum|vary)"
+	hidden := regexp.MustCompile(`(?m)cartwheel[ -]` + commands + `\b|^` + commands + `\t|--` + flags + `[^a-z-]`)
+	for source, text := range texts {
+		if found := hidden.FindString(text); found != "" {
+			t.Errorf("%s shows %q", source, found)
+		}
+	}
+}
+
+func TestHelpOfAHiddenCommandHasAllItsFlags(t *testing.T) {
+	expectOutput(t, []string{"sim", "--help"}, exitValid, "--mutant string", "--quorum string")
+}
+
+func TestHuntHelpListsTheWorkloadsOfThirdPartyStores(t *testing.T) {
+	expectOutput(t, []string{"hunt", "--help-all"}, exitValid, kv.Names()...)
 }
 
 func TestSubcommandsHaveHelpAll(t *testing.T) {
@@ -82,6 +138,13 @@ func TestCommandLinesNameTheProgramAsItWasCalled(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", called, got, want)
 		}
 	}
+}
+
+func TestTargetsNamesTheDefaultModel(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "store.yaml")
+	writeFile(t, file, "name: mine\nimage: mine\nprotocol: redis\nport: 6379\n")
+	expectOutput(t, []string{"targets", file}, exitValid, "siblings if the client has contexts, else eventual")
+	expectOutput(t, []string{"targets", "cartwheel"}, exitValid, "depends on the workload")
 }
 
 func TestTargetsPrintsTheTimesOfAStore(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,7 @@ import (
 	"cartwheel/harness/search/hunt"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
+	"cartwheel/workloads/kv"
 )
 
 // huntOptions say what a hunt searches, and where it runs.
@@ -63,20 +65,18 @@ the budget, for --overtime; if they do not decide, the result is unknown. "--bas
 compares with the last commit that passed, which --state remembers.
 
 Without --target, --compose or --attach it reads cartwheel.yaml in the working directory. Without that
-file, or with --cluster sim, it searches the reference store, as "cartwheel sim" does.
+file, or with --cluster sim, it searches the reference store in simulation.
 
 The budget ends only the load of the last run, which then still waits for the store. With --deadline
 the hunt has written its verdict and cleaned up by that time. A run that it has to stop is unknown.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
-exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
-With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.`,
+exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.`,
 		Example: `  cartwheel hunt --budget 10m --baseline main
   cartwheel hunt --target redis --budget 30m
   cartwheel hunt --attach my-compose-project --client ./client.py --budget 2h
   cartwheel hunt --seeds 1000
-  cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
-  cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH`,
+  cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			h.kube, a.verbose = a.k8s.Options, s.Verbose
@@ -103,6 +103,8 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 	a.addSearchFlags(c, s, option.Sim|option.Hunt)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
+	f.Lookup("workload").Usage = "what clients do; seeds alternate among them. For a third-party store: " +
+		strings.Join(kv.Names(), ", ") + `. "cartwheel targets cartwheel" lists those of the reference store`
 	f.Lookup("verbose").Usage = verboseUsage + "; in simulation also the command of every seed"
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
 		"clusters at a time (default: as many as the machine has room for)"
@@ -132,13 +134,13 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 	}
 
 	f.StringVar(&h.Results, "results", "results", "folder for results")
-	f.Lookup("keep-going").Usage = "has no effect: a hunt continues after a failure, unless --fail-fast is set"
 	f.IntVar(&h.Part, "part", 0, "run only this part, counted from 0")
-	f.IntVar(&h.Parts, "parts", 0, "number of parts into which the seeds are split (default on k8s: by the seeds)")
+	f.IntVar(&h.Parts, "parts", 0, "number of parts into which the seeds are split")
 	f.IntVar(&h.Shrink, "shrink", 3, "how many failures of each group a part shrinks; 1 on real nodes")
 	f.StringVar(&h.Folder, "folder", "",
 		"folder for parts and page (default: in the results, named after flags and build)")
-	f.StringVar(&h.platform, "on", "", `"k8s" runs the parts on Kubernetes (default: this machine)`)
+	f.StringVar(&h.platform, "on", "",
+		`"k8s" runs the parts as a Job in the current context, and chooses --parts (default: this machine)`)
 	f.IntVar(&h.pods, "pods", 10, "with --on k8s: most pods at the same time; each has one worker, or --workers")
 	a.k8s.Flags(f)
 	f.StringVar(&h.jobParts, "pod-of", "", "parts of the Job of this pod")

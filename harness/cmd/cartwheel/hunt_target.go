@@ -29,7 +29,7 @@ const seedsWithinBudget = 100_000
 // common with one in simulation.
 var sharedHuntFlags = []string{
 	"workload", "seeds", "first", "part", "parts", "shrink", "folder", "results", "allow-unknown",
-	"keep-going", "workers", "junit", "summary", "figures", "budget", "fail-fast", "verbose",
+	"workers", "junit", "summary", "figures", "budget", "fail-fast", "verbose",
 }
 
 // realNodesOnlyFlags are those that only a hunt on real nodes has.

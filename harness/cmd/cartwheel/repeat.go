@@ -21,7 +21,7 @@ import (
 func (a *app) repeatTest(c *cobra.Command, j launch.Job, count int) error {
 	if launch.IsDeterministic(j.Cluster) {
 		return fmt.Errorf("%w: --count %d: on the %s cluster a seed always gives the same "+
-			"history; \"cartwheel sim\" runs many seeds", errUsage, count, j.Cluster)
+			"history; \"cartwheel hunt --cluster sim\" runs many seeds", errUsage, count, j.Cluster)
 	}
 
 	var verdicts []harness.Verdict

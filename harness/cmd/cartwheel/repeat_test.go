@@ -1,8 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -25,17 +23,6 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 	} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
-		}
-	}
-
-	code, out, stderr = cartwheel(nil, "coverage", results)
-	if code != exitValid || !strings.Contains(out, "partition") || !strings.Contains(out, "register-weak  sim-ties") {
-		t.Errorf("got exit code %d, want %d with partition and sim-ties listed:\n%s\n%s", code, exitValid, out, stderr)
-	}
-
-	for _, name := range []string{"coverage.txt", "coverage.json"} {
-		if _, err := os.Stat(filepath.Join(results, name)); err != nil {
-			t.Errorf("coverage was not kept: %v", err)
 		}
 	}
 }

@@ -30,20 +30,18 @@ func (a *app) replayCommand() *cobra.Command {
 	var p program.Bug
 	var ofSeed []string
 	c := &cobra.Command{
-		Use:   "replay SEED|FOLDER",
-		Short: "Repeat a stored run or a simulated seed",
+		Use:   "replay FOLDER",
+		Short: "Repeat a stored run",
 		Long: `Repeats a stored run with the same settings, seed and faults. The faults come from schedule.json
-in the folder, which you may edit. Given a seed and the flags of "cartwheel sim", it runs this seed
-twice.
+in the folder, which you may edit.
 
 A simulated run must give the same history again, byte for byte; otherwise the first different
 line is printed. A run in Docker repeats operations and faults, but not their timing, so only its
-verdict counts. If the run had a seeded bug, name it with --mutant.
+verdict counts.
 
 The exit code is the verdict of the new run, or 255 if a simulated run gave another history.`,
 		Example: `  cartwheel replay results/latest
-  cartwheel replay --cluster sim results/latest   # simulate a run that was in Docker
-  cartwheel replay 7 --nemesis pause`,
+  cartwheel replay --cluster sim results/latest   # simulate a run that was in Docker`,
 		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Hooks = launch.Hooks{Note: func(text string) {

@@ -135,9 +135,9 @@ included reference store in deterministic simulation.
 Exit codes: 0 valid, 1 invalid (the store violated a guarantee), 2 unknown (the run is inconclusive),
 254 wrong usage, 255 the harness itself failed.
 
-Every flag can also be set by an environment variable: --time by CARTWHEEL_TIME. With NO_COLOR or CI
-set, a terminal gets the same plain lines as a log. For benchmarks, --figures adds measurements as
-lines "figure NAME VALUE UNIT".`,
+Flags can also be set by environment variables, such as --time by CARTWHEEL_TIME. A hunt in
+simulation and "client check --at" ignore the variables that describe a store's nodes. With NO_COLOR
+or CI set, a terminal gets the same plain lines as a log.`,
 		Version:       build.Version(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -162,8 +162,8 @@ lines "figure NAME VALUE UNIT".`,
 
 	root.SetVersionTemplate(build.Template)
 	root.SetUsageFunc(printUsage)
-	root.PersistentFlags().BoolVar(&a.showMeasurements, "figures", false, "print measurements for benchmarks")
-	_ = root.PersistentFlags().MarkHidden("figures") // the help text above describes it
+	root.PersistentFlags().BoolVar(&a.showMeasurements, "figures", false,
+		`print measurements for benchmarks, as lines "figure NAME VALUE UNIT"`)
 	root.SetOut(a.out)
 	root.SetErr(a.err)
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
@@ -174,10 +174,11 @@ lines "figure NAME VALUE UNIT".`,
 		a.linearizeChildCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
 		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
-		a.findingsCommand(), a.compareCommand(), a.faultCoverageCommand(), a.doctorCommand(),
+		a.findingsCommand(), a.compareCommand(), a.doctorCommand(),
 		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.inPodCommand())
 
-	addHelpAll(root)
+	addHelpFlags(root)
+	setDeveloperHelpHidden(root, true)
 	manual.Add(root)
 	return root
 }

@@ -23,6 +23,7 @@ func TestExitCodes(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty.jsonl")
 	garbage := filepath.Join(dir, "garbage.jsonl")
+	deletes := filepath.Join(dir, "deletes.jsonl")
 	damaged := filepath.Join(dir, "damaged")
 	if err := os.Mkdir(damaged, 0o755); err != nil {
 		t.Fatal(err)
@@ -31,6 +32,7 @@ func TestExitCodes(t *testing.T) {
 	for file, text := range map[string]string{
 		empty: "", garbage: "{\n{\n", filepath.Join(damaged, "history.jsonl"): "",
 		filepath.Join(damaged, "verdict.json"): `{"plan":`,
+		deletes:                                jsonLines(`1 0 invoke delete "key":"k"`, `2 0 ok delete "key":"k"`),
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
@@ -87,19 +89,21 @@ func TestExitCodes(t *testing.T) {
 			code: exitUsage, says: "cannot be combined",
 		},
 		{
-			name: "gRPC twice", args: []string{"test", "--cluster", "docker", "--grpc"},
-			code: exitUsage, says: "gRPC anyway",
+			name: "port of a client check by environment", env: map[string]string{"CARTWHEEL_PORT": "high"},
+			args: []string{"client", "check"}, code: exitUsage, says: "CARTWHEEL_PORT",
 		},
+		{
+			name: "COMMAND and --at over environment",
+			env:  map[string]string{"CARTWHEEL_CLIENT": "./other.py", "CARTWHEEL_NODES_AT": "n1=127.0.0.1:1"},
+			args: []string{"client", "check", "./client.py", "--at", "n1=127.0.0.1:1", "--listings", "nonsense"},
+			code: exitUsage, says: "--listings nonsense",
+		},
+		{name: "EDN of a delete", args: []string{"export", "--edn", deletes}, code: exitUsage, says: "for a delete"},
 		{name: "two tiers", args: []string{"sim", "--grpc", "--ties"}, code: exitUsage, says: "cannot be combined"},
 		{name: "no runs", args: []string{"test", "--count", "0"}, code: exitUsage, says: "--count"},
 		{
 			name: "one history again", args: []string{"test", "--count", "2", "--cluster", "sim"},
 			code: exitUsage, says: "a seed always gives the same history",
-		},
-		{name: "no results", args: []string{"coverage", empty}, code: exitUsage, says: "coverage"},
-		{
-			name: "no folder of results", args: []string{"coverage", filepath.Join(dir, "none")},
-			code: exitUsage, says: "there is no folder " + filepath.Join(dir, "none"),
 		},
 		{name: "no nodes", args: []string{"test", "--nodes", "0"}, code: exitUsage, says: "--nodes"},
 		{name: "no time", args: []string{"test", "--time", "0s"}, code: exitUsage, says: "--time"},

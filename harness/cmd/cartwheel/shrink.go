@@ -47,13 +47,12 @@ each try is a whole run and may be repeated.
 
 A run of the reference store is shrunk in simulation, which also removes clients, keys, nodes and
 operations. A simulated run is repeated exactly. A run in Docker is simulated with the same faults
-and operations and a few seeds, which may not show the anomaly again. If the run had a seeded bug,
-name it with --mutant.
+and operations and a few seeds, which may not show the anomaly again.
 
 Exit codes: 0 the smaller run shows the anomaly, 2 the anomaly did not show again, 254 there is
 nothing to shrink, 255 the harness itself failed.`,
 		Example: `  cartwheel shrink results/latest
-  cartwheel shrink --mutant M48 --budget 2m results/latest
+  cartwheel shrink --budget 2m results/latest
   cartwheel shrink --budget 0s results/latest   # only repeat it`,
 		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {

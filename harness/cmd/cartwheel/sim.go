@@ -30,6 +30,7 @@ and faults. The search ends at the first failure, and prints the command that re
 or a hang is a failure, too.
 
 A seed gives the same run on every machine. To verify this, one seed in fifty runs twice.
+"cartwheel replay SEED" with the flags of a search runs that seed twice, and compares the histories.
 
 It takes the flags of "cartwheel test", except those about real nodes and third-party stores.
 --seed is another name for --first, and --count for --seeds.
@@ -69,6 +70,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 
 	f := c.Flags()
 	a.addSearchFlags(c, &s, option.Sim)
+	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
 	a.ci.addFlags(f)
 	f.StringVar(&results, "results", "",
 		"folder for a report of the first seed of each kind of failure (default: none is made)")

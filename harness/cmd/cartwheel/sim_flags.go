@@ -29,11 +29,10 @@ func (a *app) addSearchFlags(c *cobra.Command, s *search.Search, commands option
 	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
 	f.DurationVar(&s.SeedTimeLimit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
-	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
 	f.BoolVar(&s.UnknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
 	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every simulated seed")
 	f.String("cluster", sim.Backend,
-		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
+		"simulate the reference store: sim, sim-grpc or sim-ties; CARTWHEEL_CLUSTER does not set it")
 	f.Lookup("cluster").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	addBugFlags(f, &s.Bug)
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
@@ -107,10 +106,13 @@ func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.C
 	return names
 }
 
+func simSettingsFlagNames() []string {
+	return addSimSettingsFlags(pflag.NewFlagSet("seed", pflag.ContinueOnError), new(search.Settings), option.Sim)
+}
+
 // simSettingsArgs returns the values that the flags of addSimSettingsFlags have in f, as arguments.
 func simSettingsArgs(f *pflag.FlagSet) (args []string) {
-	names := addSimSettingsFlags(pflag.NewFlagSet("seed", pflag.ContinueOnError), new(search.Settings), option.Sim)
-	for _, name := range names {
+	for _, name := range simSettingsFlagNames() {
 		flag := f.Lookup(name)
 		value := strings.Join(runflags.Values(flag), ",")
 		if o, _ := option.Lookup(name); !o.CommandLineOnly || value != flag.DefValue { // workers ignore its variable

@@ -100,7 +100,8 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 			refused := code == exitUsage && strings.Contains(said, f.Name+` is for "cartwheel test"`)
 			switch {
 			case command == "hunt" && code == exitValid: // it also searches real nodes
-			case f.Hidden, strings.HasPrefix(f.Name, "k8s-") && (refused || command == "hunt"):
+			case f.Name == "planted", f.Name == "built": // only cartwheel itself passes them
+			case strings.HasPrefix(f.Name, "k8s-") && (refused || command == "hunt"):
 			case slices.Contains(ofNodes, f.Name) != refused, !refused && code != exitValid:
 				t.Errorf("%s --%s: exit code %d: %s; want only the flags of real nodes refused",
 					command, f.Name, code, said)

@@ -51,7 +51,7 @@ func listStores(b *strings.Builder) error {
 			b.WriteString("Experimental: these have never run against their servers.\n\n")
 		}
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
-		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Model))
+		fmt.Fprintf(b, "  model     %s\n", describeStoreModel(s))
 		if text := describeTestedServers(s); text != "" {
 			fmt.Fprintf(b, "  tried     %s\n", text)
 		}
@@ -82,7 +82,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
 
-	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Model))
+	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeStoreModel(s))
 	if s.Claims != nil {
 		if c, err := s.Claims(thirdparty.DefaultSettings(s.Settings)); err == nil && c.Repair == harness.RepairNever {
 			b.WriteString("  but with repair: never, nodes may disagree where a fault or an error has disturbed a write\n")
@@ -178,6 +178,18 @@ func describeModels(b *strings.Builder, s target.Store) {
 	}
 }
 
+// describeStoreModel explains the consistency model that runs expect of a store by default.
+func describeStoreModel(s target.Store) string {
+	switch {
+	case s.Model != "":
+		return describeModel(s.Model)
+	case s.Name == harness.ReferenceStoreName && s.Protocol == nil:
+		return "depends on the workload, see docs/store/GUARANTEES.md"
+	}
+	return fmt.Sprintf("the file has no \"promises\": %s if the client has contexts, else %s",
+		harness.SiblingsKept, harness.EventuallyOne)
+}
+
 // describeModel explains a consistency model.
 func describeModel(p harness.ConsistencyModel) string {
 	for _, c := range harness.Claims() {
@@ -185,7 +197,7 @@ func describeModel(p harness.ConsistencyModel) string {
 			return string(c.Promise) + ": " + c.Doc
 		}
 	}
-	return "depends on the workload, see docs/store/GUARANTEES.md"
+	return string(p)
 }
 
 // formatSettingValues formats a setting's --set flag with its allowed values.

@@ -19,7 +19,6 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/reference"
-	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/report"
 	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
@@ -32,7 +31,6 @@ import (
 
 func (a *app) testCommand() *cobra.Command {
 	j := launch.Job{Env: a.newEnv()}
-	var grpc bool
 	var count int
 	var mutant string
 	c := &cobra.Command{
@@ -84,13 +82,6 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 			}
 			runflags.SetDependentDefaults(c.Flags(), &j)
 
-			if grpc {
-				if !launch.Simulated(j.Cluster) {
-					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway", errUsage, j.Cluster)
-				}
-				j.Cluster = sim.BackendGRPC
-			}
-
 			switch {
 			case count > 1 && mutant != "":
 				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"", errUsage)
@@ -110,7 +101,6 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
 	addBuiltBugFlags(f, &j)
 	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")
-	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
 	a.addVerboseFlag(f, "; also the harness's log")
 	a.ci.addFlags(f)
 	a.k8s.Flags(f)

@@ -118,13 +118,16 @@ var (
 	subLine     = regexp.MustCompile(`^  ([a-z-]+) +\S`)
 )
 
-// help reads the help text of a command.
+// help reads the fullest help text of a command.
 func help(t *testing.T, folder, name string) (command, bool) {
 	t.Helper()
 	words := strings.Fields(name)
-	text, code := run(t, folder, nil, words[0], append(words[1:], "--help")...)
-	if strings.Contains(text, "--help-all") {
-		text, code = run(t, folder, nil, words[0], append(words[1:], "--help-all")...)
+	var text string
+	var code int
+	for _, flag := range []string{"--help-dev", "--help-all", "--help"} {
+		if text, code = run(t, folder, nil, words[0], slices.Concat(words[1:], []string{flag})...); code == 0 {
+			break
+		}
 	}
 	c := command{name: name}
 	if code != 0 ||

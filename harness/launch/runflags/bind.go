@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/launch/option"
 )
 
-// CommandLineOnly annotates a flag that is read only from the command line, because its CARTWHEEL_
-// variable is meant for other commands.
+// CommandLineOnly annotates a flag whose CARTWHEEL_ variable may be meant for other commands. The
+// variable counts only if the command asks for it, once it has seen its command line.
 const CommandLineOnly = "typed only"
 
 // Bind returns all flags, bound to the fields of an empty job. It sets no defaults.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -24,19 +23,11 @@ type Replayer struct {
 	Findings  []Finding
 	Count     int        // runs of each finding, and of each control
 	Seed      uint64     // of the first run; later runs count up from it
-	Workers   int        // findings at a time
 	Folder    string     // gets a folder for each finding
 	Env       launch.Env // for the runs
 	Progressf func(format string, args ...any)
-	// OnDone receives the row of each finding that has ended, one at a time.
+	// OnDone receives the row of each finding that has ended.
 	OnDone func(Finding, Row) error
-}
-
-// A replayResult is a finding's row, or the error that prevented its runs.
-type replayResult struct {
-	Finding
-	row Row
-	err error
 }
 
 // Run checks the flags of all findings, and then runs them. A store that cannot be built or started
@@ -59,25 +50,21 @@ func (r Replayer) Run(ctx context.Context) error {
 	}
 
 	var errs []error
-	err := campaign.Campaign[Finding, replayResult]{
-		Tests: slices.Values(r.Findings),
-		Pool: campaign.FixedPool(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
-			row, err := r.alternateWithControl(ctx, f, tests[f])
-			return replayResult{f, row, err}, context.Cause(ctx)
-		}),
-		Tally: func(rr replayResult) bool {
-			if rr.err == nil {
-				rr.err = r.OnDone(rr.Finding, rr.row)
-			}
-			if rr.err != nil {
-				cause, _, _ := strings.Cut(rr.err.Error(), "\n")
-				r.Progressf("  %s did not finish: %s", rr.Name(), cause)
-				errs = append(errs, fmt.Errorf("%s: %w", rr.Name(), rr.err))
-			}
-			return true
-		},
-	}.Run(ctx)
-	return errors.Join(append(errs, err)...)
+	for _, f := range r.Findings {
+		row, err := r.alternateWithControl(ctx, f, tests[f])
+		if ctx.Err() != nil {
+			break
+		}
+		if err == nil {
+			err = r.OnDone(f, row)
+		}
+		if err != nil {
+			cause, _, _ := strings.Cut(err.Error(), "\n")
+			r.Progressf("  %s did not finish: %s", f.Name(), cause)
+			errs = append(errs, fmt.Errorf("%s: %w", f.Name(), err))
+		}
+	}
+	return errors.Join(append(errs, context.Cause(ctx))...)
 }
 
 // alternateWithControl alternates between a finding and its control, with the same seeds.

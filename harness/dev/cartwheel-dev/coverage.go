@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,7 +15,7 @@ import (
 	"cartwheel/harness/report"
 )
 
-func (a *app) faultCoverageCommand() *cobra.Command {
+func coverageCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "coverage [FOLDER]",
 		Short: "Show which faults were tested with which workloads",
@@ -22,31 +23,29 @@ func (a *app) faultCoverageCommand() *cobra.Command {
 sim). For each combination it counts the faults that were verified (installed), those that were not
 (indeterminate), and the runs that had to leave the fault out (skipped). Rows of third-party stores
 have the store's name. The table is also written to coverage.txt and coverage.json in the folder.`,
-		Args: withUsageError(cobra.MaximumNArgs(1)),
-		RunE: func(_ *cobra.Command, args []string) error {
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
 			dir := "results"
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			return a.printFaultCoverage(dir)
+			return printFaultCoverage(c.OutOrStdout(), dir)
 		},
 	}
 }
 
-func (a *app) printFaultCoverage(dir string) error {
+func printFaultCoverage(out io.Writer, dir string) error {
 	runs, err := report.ReadStoredResults(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf(
-			"%w: there is no folder %s: \"cartwheel test\" makes results, and another folder can be named",
-			errUsage, dir)
+		return fmt.Errorf(`there is no folder %s: "cartwheel test" makes results, and another folder can be named`, dir)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", errUsage, err)
+		return err
 	}
 
 	rows := report.CountFaultCoverage(runs)
 	if len(rows) == 0 {
-		return fmt.Errorf("%w: no run in %s had a fault", errUsage, dir)
+		return fmt.Errorf("no run in %s had a fault", dir)
 	}
 
 	var table bytes.Buffer
@@ -56,7 +55,7 @@ func (a *app) printFaultCoverage(dir string) error {
 		return err
 	}
 
-	_, err = a.out.Write(table.Bytes())
+	_, err = out.Write(table.Bytes())
 	return errors.Join(err,
 		os.WriteFile(filepath.Join(dir, "coverage.txt"), table.Bytes(), 0o644),
 		os.WriteFile(filepath.Join(dir, "coverage.json"), append(data, '\n'), 0o644))
