@@ -43,7 +43,7 @@ func TestOnlyByNameForStoreLeavesOutWhatDestroysAllCopies(t *testing.T) {
 	for fault, wantLeftOut := range map[string]bool{
 		"kill": false, "kill=one": false, "kill=terminate": false, "partition": false, "pause=all": false,
 		"kill=all": true, "kill=majority": true, "kill=rolling": true, "kill=absent": true,
-		"power": true, "crash": true, "disk": true,
+		"power": true, "crash": true, "disk": true, "stall": false, "stall=call": true,
 	} {
 		if err := OnlyByNameForStore(disklessTarget{}, fault); (err != nil) != wantLeftOut {
 			t.Errorf("%s: got %v, want it left out: %t", fault, err, wantLeftOut)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -22,7 +23,8 @@ type Stall struct {
 
 	faultSerializer
 	registryHolder
-	layout harness.Layout // set by Check
+	layout   harness.Layout // set by Check
+	diskless bool           // see [optional.Traits]
 }
 
 var stallFaults = Kind{
@@ -46,6 +48,9 @@ func (s *Stall) Name() string { return stallFaults.flagValue(s.Names) }
 
 func (s *Stall) kinds() []string { return []string{StallKind} }
 
+// SetTarget asks the target whether its nodes have data files.
+func (s *Stall) SetTarget(t harness.Target) { s.diskless = optional.TraitsOf(t).Diskless }
+
 // Check requires a cluster that can hold threads.
 func (s *Stall) Check(c harness.Cluster) error {
 	s.layout = harness.LayoutOf(c)
@@ -54,7 +59,12 @@ func (s *Stall) Check(c harness.Cluster) error {
 
 // Plan schedules stalls one at a time.
 func (s *Stall) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := stallFaults.forLayout(s.layout).planFaults(r, nodes, span, s.Timing, s.Names)
+	names := s.Names
+	if s.diskless && len(names) == 0 {
+		names = []string{AtFunction}
+	}
+
+	plan := stallFaults.forLayout(s.layout).planFaults(r, nodes, span, s.Timing, names)
 	for _, f := range plan {
 		f.Point.Hold = 0 // the thread is held until the fault ends
 	}
