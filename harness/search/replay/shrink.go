@@ -168,27 +168,52 @@ func trialFromPlan(p harness.Plan, checker, kind string) (*trial.Trial, error) {
 // ShrunkSuffix is appended to a run's suite name to name the shrunk run.
 const ShrunkSuffix = "-shrunk"
 
-// searchSmallerCase runs the case as it is, then looks for a smaller one.
+// searchSmallerCase reproduces the anomaly, then looks for a smaller case.
 func (s ShrinkOptions) searchSmallerCase(
 	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
 ) (shrink.Outcome, error) {
-	c, tries, err := s.findReproducingSeed(ctx, t, clusterKind, c)
+	c, tries, err := s.reproduce(ctx, t, clusterKind, c)
 	if err != nil || s.Budget <= 0 {
 		return shrink.Outcome{Case: c, Tries: tries}, err
 	}
 	limited, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 
-	out, err := shrink.Shrink(limited, c, shrink.Options{ShowsAnomaly: t.ShowsAnomaly, Progress: s.OnTry})
-	if limited.Err() != nil && out.Tries == 0 { // timed out at once, but c is known to fail
-		err = nil
-	}
-	if errors.Is(err, trial.ErrHang) && out.Tries > 0 {
+	out, err := shrink.Shrink(limited, c, shrink.Options{
+		ShowsAnomaly: t.ShowsAnomaly, Progress: s.OnTry, IsReproduced: true,
+	})
+	if errors.Is(err, trial.ErrHang) {
 		s.notef("%v: the search ends here", err)
 		err = nil
 	}
 	out.Tries += tries
 	return out, err
+}
+
+// reproduce returns a case that shows the anomaly, and the number of runs that it took. Before a
+// search it tries the prefixes of a long case, because each try of the whole would use up much of
+// the budget.
+func (s ShrinkOptions) reproduce(
+	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
+) (shrink.Case, int, error) {
+	var prefixes []shrink.Case
+	if s.Budget > 0 {
+		prefixes = c.Prefixes()
+	}
+
+	for i, prefix := range prefixes {
+		shows, err := t.ShowsAnomaly(ctx, prefix)
+		if err != nil {
+			return c, i, fmt.Errorf("repeat the beginning of the run: %w", err)
+		}
+		if shows {
+			s.notef("its beginning shows it too: %s", prefix.Size())
+			return prefix, i + 1, nil
+		}
+	}
+
+	c, tries, err := s.findReproducingSeed(ctx, t, clusterKind, c)
+	return c, len(prefixes) + tries, err
 }
 
 // findReproducingSeed finds a seed with which the simulation shows the anomaly. For a deterministic

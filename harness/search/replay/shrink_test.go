@@ -179,3 +179,19 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 		})
 	}
 }
+
+func TestShrinkBeginsWithPrefixOfLongRun(t *testing.T) {
+	res, err := runConfig(t.Context(), suite.Config{
+		Workload: "register-weak", Cluster: sim.Backend, Seed: 2, Time: time.Minute, Rate: 6,
+		Nodes: 3, Concurrency: 4, Results: t.TempDir(),
+	}, launch.Hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	// The search itself gets no time.
+	out, err := Shrink(t.Context(), ShrinkOptions{Path: res.Dir, Budget: 1, Env: launch.Env{Results: t.TempDir()}})
+	if got := out.Outcome.Case.Size(); err != nil || got.Time >= out.From.Time || got.Steps >= out.From.Steps {
+		t.Errorf("got %v, %v; want the first half of %v", got, err, out.From)
+	}
+}

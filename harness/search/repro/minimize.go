@@ -164,20 +164,14 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 
 // shrinkFaultsAndLoad removes single faults and their nodes, and shortens the load.
 func (s *minimization) shrinkFaultsAndLoad(ctx context.Context, p harness.Plan) error {
-	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress}
+	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress, IsReproduced: true}
 	if t := s.best.Case.Test.FaultTime; len(s.best.Case.Faults) == 0 {
 		o.GapMin = faultFreeLoadMin
 	} else if t > 0 && t < gapUsual {
 		o.GapMin = gapRapid
 	}
 
-	reproduced := true
 	o.ShowsAnomaly = func(ctx context.Context, c shrink.Case) (bool, error) {
-		if reproduced {
-			// Shrink first checks the case that it was given, which has already been reproduced.
-			reproduced = false
-			return true, nil
-		}
 		smaller := s.best.Case.Run
 		smaller.Test.Time, smaller.Faults = c.Time, c.Schedule
 		return s.trySmallerRun(ctx, smaller)

@@ -23,6 +23,7 @@ type Options struct {
 	TriesMax     int            // maximum calls of Judge; default 100000
 	GapMin       time.Duration  // pauses are not shortened below this; default 10ms
 	Progress     func(Progress) // called after each call of Judge; optional
+	IsReproduced bool           // the given case is known to show the anomaly, and is not run again
 }
 
 // Progress describes the current state of the search.
@@ -63,7 +64,7 @@ func Shrink(ctx context.Context, c Case, o Options) (Outcome, error) {
 	}
 
 	s.activity = "nothing"
-	if !s.runAndKeepIfFailing(ctx, c) {
+	if !o.IsReproduced && !s.runAndKeepIfFailing(ctx, c) {
 		if err := s.initialRunError(ctx); err != nil {
 			return s.outcome(false), err
 		}

@@ -197,6 +197,45 @@ func sixtyStepCase() Case {
 	return c
 }
 
+func TestPrefixesDoubleAndKeepWholeFaults(t *testing.T) {
+	c := sixtyStepCase()
+	c.Schedule = []harness.Fault{
+		{Start: 6 * time.Second, Stop: 9 * time.Second},
+		{Start: 14 * time.Second, Stop: 16 * time.Second},
+	}
+	if got := c.endingAt(prefixTimeMin).Prefixes(); got != nil {
+		t.Errorf("got %d prefixes of a short case, want none", len(got))
+	}
+
+	var got []Size
+	for _, prefix := range c.mapTimes(func(at time.Duration) time.Duration { return 4 * at }).Prefixes() {
+		got = append(got, prefix.Size())
+	}
+	want := []Size{
+		{Nodes: 5, Threads: 6, Keys: 1, Faults: 1, Steps: 8, Time: 36 * time.Second},
+		{Nodes: 5, Threads: 6, Keys: 1, Faults: 2, Steps: 15, Time: 64 * time.Second},
+		{Nodes: 5, Threads: 6, Keys: 1, Faults: 2, Steps: 30, Time: 120 * time.Second},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestReproducedCaseIsNotRunAgain(t *testing.T) {
+	given := sixtyStepCase().fingerprint()
+	judge := func(_ context.Context, c Case) (bool, error) {
+		if c.fingerprint() == given {
+			t.Error("the given case was run")
+		}
+		return false, nil
+	}
+
+	out, err := Shrink(t.Context(), sixtyStepCase(), Options{ShowsAnomaly: judge, IsReproduced: true, TriesMax: 5})
+	if err != nil || out.Case.fingerprint() != given {
+		t.Errorf("got %v, %v; want the given case", out.Case.Size(), err)
+	}
+}
+
 func TestSearchEndsWithItsBudget(t *testing.T) {
 	for _, c := range []struct {
 		name   string

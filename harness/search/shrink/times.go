@@ -46,6 +46,32 @@ func (c Case) shiftEarlierFrom(before, by time.Duration) Case {
 	})
 }
 
+// prefixTimeMin is the shortest load that [Case.Prefixes] proposes. Shorter runs take little time.
+const prefixTimeMin = 30 * time.Second
+
+// Prefixes returns the first half of a long case, its first quarter and so on, the shortest first.
+// Together they take about as long to run as the whole case. A short case has none.
+func (c Case) Prefixes() (prefixes []Case) {
+	for end := c.Time / 2; end >= prefixTimeMin; end /= 2 {
+		prefixes = append(prefixes, c.endingAt(end))
+	}
+	slices.Reverse(prefixes)
+	return prefixes
+}
+
+// endingAt returns the case without the steps and faults that begin at a time or later. The load
+// lasts until the remaining faults have stopped.
+func (c Case) endingAt(end time.Duration) Case {
+	c.Steps = slices.DeleteFunc(slices.Clone(c.Steps), func(s harness.Step) bool { return s.At >= end })
+	c.Schedule = slices.DeleteFunc(slices.Clone(c.Schedule), func(f harness.Fault) bool { return f.Start >= end })
+
+	c.Time = end
+	for _, f := range c.Schedule {
+		c.Time = max(c.Time, f.Stop)
+	}
+	return c
+}
+
 // Rounded returns the case with all times rounded up, so that people can read them. Each fault
 // still has a duration.
 func (c Case) Rounded(to time.Duration) Case {

@@ -25,11 +25,12 @@ type Options struct {
 	Suite    string           // name of the recorded run; default: the workload's name
 	Workload harness.Workload // must have Replay
 	// makes a new nemesis for each run, because a nemesis has state
-	Nemesis  func() harness.Nemesis
-	GRPC     bool          // use the simulation with real gRPC
-	Checker  string        // the checker that reports the anomaly
-	Kind     string        // the kind of the anomaly
-	Limit    time.Duration // real time for running and checking a case; default 10s
+	Nemesis func() harness.Nemesis
+	GRPC    bool   // use the simulation with real gRPC
+	Checker string // the checker that reports the anomaly
+	Kind    string // the kind of the anomaly
+	// real time for running and checking a case, and more in proportion for a long one; default 10s
+	Limit    time.Duration
 	HangWait time.Duration // real time for a cancelled run to end; default 10s
 	Control  bool          // marks the recorded run as a control run
 }
@@ -66,9 +67,20 @@ func New(o Options) (*Trial, error) {
 	return &Trial{o: o, singleCheckerWorkload: checked}, nil
 }
 
+// A case of up to this size gets [Options.Limit] once. It is about that of a run with the defaults.
+const (
+	timePerLimit  = 30 * time.Second
+	stepsPerLimit = 5000
+)
+
+// limitFor returns the real time for running and checking a case.
+func (t *Trial) limitFor(c shrink.Case) time.Duration {
+	return t.o.Limit * max(1, c.Time/timePerLimit, time.Duration(len(c.Steps)/stepsPerLimit))
+}
+
 // ShowsAnomaly runs a case and reports whether it shows the anomaly. It is a [shrink.Predicate].
 func (t *Trial) ShowsAnomaly(ctx context.Context, c shrink.Case) (bool, error) {
-	limited, cancel := context.WithTimeout(ctx, t.o.Limit)
+	limited, cancel := context.WithTimeout(ctx, t.limitFor(c))
 	defer cancel()
 
 	o := t.runnerOptions(c, t.singleCheckerWorkload)
@@ -83,7 +95,7 @@ func (t *Trial) ShowsAnomaly(ctx context.Context, c shrink.Case) (bool, error) {
 		return false, nil
 	}
 
-	res := runner.Check(limited, rec.Plan, o.Workload, rec.History, t.o.Limit)
+	res := runner.Check(limited, rec.Plan, o.Workload, rec.History, t.limitFor(c))
 	return Shows(res, t.o.Checker, t.o.Kind), nil
 }
 
@@ -102,7 +114,7 @@ func (t *Trial) Record(
 ) (harness.Result, error) {
 	o := t.runnerOptions(c, t.o.Workload)
 	o.Dir, o.Report, o.RepeatIn = dir, report, repeat
-	limited, cancel := context.WithTimeout(ctx, 2*t.o.Limit)
+	limited, cancel := context.WithTimeout(ctx, 2*t.limitFor(c))
 	defer cancel()
 	rec, err := t.simulate(limited, c, o)
 	if rec == nil {

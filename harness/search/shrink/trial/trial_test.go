@@ -226,3 +226,20 @@ func text(op harness.Op) string {
 	}
 	return string(b)
 }
+
+func TestLimitGrowsWithCase(t *testing.T) {
+	trial := Trial{o: Options{Limit: time.Second}}
+	for _, c := range []struct {
+		load  time.Duration
+		steps int
+		want  time.Duration
+	}{
+		{time.Second, 10, time.Second},
+		{5 * time.Minute, 10, 10 * time.Second},
+		{time.Second, 50_000, 10 * time.Second},
+	} {
+		if got := trial.limitFor(shrink.Case{Time: c.load, Steps: make([]harness.Step, c.steps)}); got != c.want {
+			t.Errorf("%d steps in %v: got %v, want %v", c.steps, c.load, got, c.want)
+		}
+	}
+}
