@@ -32,6 +32,9 @@ type Lines struct {
 	in       *bufio.Reader
 	longLine []byte // a line that did not fit into in's buffer
 	number   int
+
+	isGrowing bool // see [NewGrowingReader]
+	isPending bool // longLine is the beginning of a line whose end has not been written yet
 }
 
 // NewLines reads from r. The caller closes r.
@@ -44,6 +47,11 @@ func (l *Lines) Number() int { return l.number }
 // comes together with the last line. A line longer than [LineMax] is an error.
 func (l *Lines) Next() ([]byte, error) {
 	line, err := l.next()
+	if l.isPending = l.isGrowing && errors.Is(err, io.EOF); l.isPending {
+		l.longLine = append(l.longLine[:0], line...)
+		return nil, err
+	}
+
 	if l.number++; l.number == 1 {
 		line = bytes.TrimPrefix(line, []byte(ByteOrderMark))
 	}
@@ -51,7 +59,10 @@ func (l *Lines) Next() ([]byte, error) {
 }
 
 func (l *Lines) next() ([]byte, error) {
-	l.longLine = l.longLine[:0]
+	if !l.isPending {
+		l.longLine = l.longLine[:0]
+	}
+
 	for {
 		part, err := l.in.ReadSlice('\n')
 		if len(l.longLine) == 0 && !errors.Is(err, bufio.ErrBufferFull) {

@@ -27,6 +27,14 @@ func NewReader(r io.Reader) *Reader {
 	return &Reader{in: NewLines(r)}
 }
 
+// NewGrowingReader reads a history that is still being written. After io.EOF, Next may be called
+// again for the lines that have been added since. A line counts once it has its newline.
+func NewGrowingReader(r io.Reader) *Reader {
+	reader := NewReader(r)
+	reader.in.isGrowing = true
+	return reader
+}
+
 // Next returns the next operation, or io.EOF after the last one. Any other error names the line
 // and is final. Blank lines are skipped. A killed writer may leave an incomplete last line. Next
 // skips it and adds a note, unless it is the only line.
@@ -41,6 +49,9 @@ func (r *Reader) Next() (harness.Op, error) {
 func (r *Reader) advance() ([]byte, error) {
 	for r.err == nil {
 		line, err := r.in.Next()
+		if r.in.isPending {
+			return nil, io.EOF
+		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			r.err = fmt.Errorf("history line %d: %w", r.in.Number(), err)
 			break

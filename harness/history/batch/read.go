@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +21,19 @@ type Reader interface {
 // Read returns all lines of a reader. The caller closes the history.
 func Read(ctx context.Context, in Reader, o Options) (*History, error) {
 	b := NewBuilder(o)
+	err := b.AddAll(ctx, in)
+
+	h := b.History()
+	if err = cmp.Or(err, h.Err()); err != nil {
+		h.Close()
+		return nil, err
+	}
+	return h, nil
+}
+
+// AddAll adds the lines of a reader until it returns io.EOF.
+func (b *Builder) AddAll(ctx context.Context, in Reader) (err error) {
 	var op harness.Op
-	var err error
 	for err == nil {
 		if op, err = in.Next(); err != nil {
 			break
@@ -34,15 +46,10 @@ func Read(ctx context.Context, in Reader, o Options) (*History, error) {
 		}
 	}
 
-	h := b.History()
 	if errors.Is(err, io.EOF) {
-		err = h.Err()
+		return nil
 	}
-	if err != nil {
-		h.Close()
-		return nil, err
-	}
-	return h, nil
+	return err
 }
 
 // ReadFile is [history.ReadFile] for a file of any length. The caller closes the history.
