@@ -25,7 +25,8 @@ func OnlyByNameForStore(t harness.Target, fault string) error {
 		return nil
 	case kind == KillKind && isNamed && !slices.Contains(singleNodeKills, name):
 		return errors.New("the store has no disk, so this fault may destroy all copies of a key")
-	case !isNamed && slices.Contains([]string{DiskKind, PowerKind, CrashKind}, kind), kind == StallKind && name == AtCall:
+	case !isNamed && slices.Contains([]string{DiskKind, PowerKind, CrashKind}, kind),
+		kind == StallKind && name == AtCall:
 		return errors.New("the store has no disk")
 	}
 	return nil

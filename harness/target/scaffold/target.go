@@ -134,7 +134,8 @@ func (p *project) fieldsFromSource(ctx context.Context) (fields []targetField, f
 		arguments, hasPeers = nil, false
 	}
 
-	last := []targetField{chosenByArguments(port, strconv.Itoa(number), arguments), chosenByArguments(data, dir, arguments)}
+	port, data = chosenByArguments(port, strconv.Itoa(number), arguments), chosenByArguments(data, dir, arguments)
+	last := []targetField{port, data}
 	if !hasPeers {
 		last = append(last, unfilledField("environment",
 			"each node's name and its peers; delete this line if you put them into command or files"))
