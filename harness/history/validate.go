@@ -35,7 +35,7 @@ func validate(ops []harness.Op, unique bool) error {
 	v := NewValidator()
 	v.uniqueValues = unique
 	for i := range ops {
-		if !v.Add(&ops[i]) {
+		if !v.Add(ops[i]) {
 			break
 		}
 	}
@@ -77,14 +77,14 @@ func NewValidator() *Validator {
 }
 
 // Add checks the next line. It returns false if further lines need no check.
-func (v *Validator) Add(op *harness.Op) bool {
+func (v *Validator) Add(op harness.Op) bool {
 	if len(v.problems) > problemsMax {
 		return false
 	}
 	if v.line++; op.Line > 0 {
 		v.line = op.Line
 	}
-	if err := v.check(op); err != nil {
+	if err := v.check(&op); err != nil {
 		v.problems = append(v.problems, fmt.Errorf("line %d: %w", v.line, err))
 	}
 

@@ -90,7 +90,7 @@ func (b *Builder) Add(op *harness.Op) {
 }
 
 func (b *Builder) spill(position int, op *harness.Op) {
-	b.validator.Add(op)
+	b.validator.Add(*op)
 	if belongsToEveryBatch(op) {
 		b.shared = append(b.shared, *op)
 		b.sharedAt = append(b.sharedAt, position)
