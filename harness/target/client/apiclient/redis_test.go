@@ -104,6 +104,17 @@ func TestRedisReplyToRead(t *testing.T) {
 	}
 }
 
+func TestRedisEmptyStringIsAValueWithoutDoubt(t *testing.T) {
+	c, _ := serveRedis(t, redisGet+redisPut, "$0\r\n\r\n")
+	e, err := c.perform(t.Context(), harness.Op{F: harness.Get, Key: "k"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if doubt := (usualAnswers{}).doubtAbout(e, form{}); doubt != "" {
+		t.Errorf("got the doubt %q, want none", doubt)
+	}
+}
+
 func TestRedisErrorIsDefiniteOnlyIfRejectedNamesIt(t *testing.T) {
 	const description = redisGet + "put: {call: SET $key $value, rejected: READONLY}"
 	for reply, want := range map[string]bool{

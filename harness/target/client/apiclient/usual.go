@@ -161,9 +161,11 @@ func (u usualAnswers) doubtAbout(e *exchange, f form) harness.AnswerDoubt {
 	return harness.AnswerUndescribed
 }
 
-// mayLackValue reports whether the value of a read may be only a field's default, or an error.
+// mayLackValue reports whether the value of a read may be only a field's default, or an error. A
+// whole reply that is the empty string, as Redis's format has it beside null, is no default.
 func (e *exchange) mayLackValue() bool {
-	return slices.Equal(e.reading.Siblings, []harness.Sibling{{}}) || e.showsErrorAsValue()
+	isEmptyValue := slices.Equal(e.reading.Siblings, []harness.Sibling{{}})
+	return isEmptyValue && e.answer.message != "" || e.showsErrorAsValue()
 }
 
 const partialContentStatus = "206"
