@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/plaintext"
 )
 
 // A clientTester holds the state of the conformance test of one client program.
@@ -98,12 +99,21 @@ func (t *clientTester) expectSuccess(ctx context.Context, op harness.Op) (harnes
 
 	got, err := t.expectSuccessWith(ctx, t.client, op)
 	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) && b.Rule != "" {
-		// Reopen the client, so that its restart does not count against the next operation.
-		_ = t.client.Close()
-		t.client = nil
+		t.closeClient() // its restart must not count against the next operation
 	}
 	return got, err
 }
+
+// closeClient makes the next operation open a new client.
+func (t *clientTester) closeClient() {
+	if t.client != nil {
+		_ = t.client.Close()
+		t.client = nil
+	}
+}
+
+// errorLengthMax limits the quoted error of a store, which may repeat a large value.
+const errorLengthMax = 500
 
 func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harness.Op) (harness.Reading, error) {
 	got, err := t.doWithTimeout(ctx, c, op, t.limits.answer)
@@ -113,7 +123,7 @@ func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harne
 	}
 	kind := harness.Complete(op, err).Kind
 	violation := violationf("answer ok if the store applied it; otherwise read the store's log",
-		"the %s on a healthy store was answered %s: %v", op.F, kind, err)
+		"the %s on a healthy store was answered %s: %s", op.F, kind, plaintext.Truncate(err.Error(), errorLengthMax))
 	return got, failedOpError{blamedError{violation, causeOfFailedOp(err)}, harness.Definite(err)}
 }
 

@@ -243,8 +243,15 @@ func wrapWithExampleName(name string, err error) error {
 // A specialText is text that clients are likely to change by mistake.
 type specialText struct{ name, text string }
 
+// isRefusal reports whether the store has failed an operation. The indefinite error of a client
+// program may be its own exception, but a built-in client only passes on the store's.
+func (t *clientTester) isRefusal(err error) bool {
+	failed, ok := errors.AsType[failedOpError](err)
+	return ok && (failed.definite || t.claims.BuiltIn != nil)
+}
+
 // putAndReadBack puts all examples and reads them back. An example that the store refuses is
-// skipped, because that is not the client's fault.
+// skipped, because that is not the client's fault, and runs do without such keys and values.
 func (t *clientTester) putAndReadBack(
 	ctx context.Context, anomaly string, all []specialText, pair func(specialText) (key, value string),
 ) error {
@@ -254,10 +261,10 @@ func (t *clientTester) putAndReadBack(
 	for _, e := range all {
 		key, value := pair(e)
 		err := t.put(ctx, key, value, nil)
-		f := failedOpError{}
 		switch {
-		case errors.As(err, &f) && (f.definite || t.isDescribed()): // a description need not name refusals
+		case t.isRefusal(err):
 			refused = append(refused, e.name)
+			t.closeClient() // the store may still be reading the refused request
 			continue
 		case err != nil:
 			return wrapWithExampleName(e.name, err)
@@ -267,6 +274,10 @@ func (t *clientTester) putAndReadBack(
 
 	for i, e := range entries {
 		_, err := t.awaitValues(ctx, e.key, e.value)
+		if t.isRefusal(err) {
+			refused = append(refused, e.name)
+			continue
+		}
 		if errors.As(err, &wrongValuesError{}) {
 			if t.isDescribed() && i > 0 { // the description has worked, and cartwheel does the escaping
 				err = blamedError{violationf("fix the store", "%s", problemText(err)), CauseStore}
@@ -278,7 +289,7 @@ func (t *clientTester) putAndReadBack(
 		}
 	}
 
-	if len(entries) == 0 {
+	if len(refused) == len(all) {
 		return skipError("the store refused all examples")
 	}
 	if len(refused) > 0 {
