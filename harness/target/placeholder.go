@@ -12,14 +12,16 @@ import (
 // target file that still has one is refused.
 const Placeholder = "FILL_IN"
 
-// checkNoPlaceholder returns an error for each field at or below a path whose value is [Placeholder]
-// without quotes.
+// checkNoPlaceholder returns an error for each value at or below a path that begins with [Placeholder].
 func checkNoPlaceholder(n *yamlfile.Node, path string) error {
-	if n.Kind == yamlfile.Scalar && n.Text == Placeholder && !n.Quoted {
+	if n.Kind == yamlfile.Scalar && strings.HasPrefix(n.Text, Placeholder) {
 		return fmt.Errorf("line %d: %s: replace %s, as the line's comment says", n.Line, path, Placeholder)
 	}
 
 	var errs []error
+	for _, item := range n.Items {
+		errs = append(errs, checkNoPlaceholder(item, path))
+	}
 	for _, name := range n.Names {
 		errs = append(errs, checkNoPlaceholder(n.Values[name], strings.TrimPrefix(path+"."+name, ".")))
 	}

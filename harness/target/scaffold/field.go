@@ -94,7 +94,7 @@ func linesToReview(text string) (unfilled, guesses []Line) {
 	for i, line := range strings.Split(text, "\n") {
 		field, comment, _ := strings.Cut(strings.TrimSpace(line), " # ")
 		field = strings.TrimSpace(field)
-		if strings.HasSuffix(field, ": "+target.Placeholder) && !strings.HasPrefix(field, "#") {
+		if strings.Contains(field, target.Placeholder) && !strings.HasPrefix(field, "#") {
 			unfilled = append(unfilled, Line{i + 1, field, comment})
 		} else if reason, isGuess := strings.CutPrefix(comment, guessPrefix); isGuess {
 			guesses = append(guesses, Line{i + 1, field, reason})
