@@ -39,8 +39,8 @@ func bypassedPartitionDoubts(res harness.Result) []string {
 	case nodes.verified && nodes.dropped == 0:
 		return []string{
 			"no partition dropped a packet between nodes, so partition tolerance was not tested",
-			"the nodes may talk through a proxy, a tunnel or a container bridge, or not at all; " +
-				"if they rarely talk, raise --time",
+			"the separated nodes may rarely or never talk, as two followers do: raise --time, or try " +
+				"--nemesis partition=isolate; otherwise they may talk through a proxy, a tunnel or a container bridge",
 		}
 	case clients.verified && clients.dropped+nodes.dropped == 0 && !failed:
 		return []string{
