@@ -32,12 +32,12 @@ func OnlyByNameForStore(t harness.Target, fault string) error {
 	return nil
 }
 
-// confineSingleNodeKills moves all faults of [singleNodeKills] to the last node. The seed cannot
-// choose it, because a run's schedule is put together from several plans.
-func confineSingleNodeKills(faults []harness.Fault, nodes []harness.NodeID) {
+// confineSingleNodeKills moves all faults of [singleNodeKills] to the node that Seed chooses. The
+// random numbers of a plan cannot choose it, because a run's schedule comes from several plans.
+func (k *Kill) confineSingleNodeKills(faults []harness.Fault, nodes []harness.NodeID) {
 	for i, f := range faults {
 		if slices.Contains(singleNodeKills, f.Name) {
-			faults[i].Nodes = []harness.NodeID{nodes[len(nodes)-1]}
+			faults[i].Nodes = []harness.NodeID{nodes[k.Seed%uint64(len(nodes))]}
 		}
 	}
 }

@@ -19,14 +19,15 @@ func TestKillsOfADisklessStoreHitOneNodeUnlessOthersAreNamed(t *testing.T) {
 	c := fake.New(3)
 	for _, test := range []struct {
 		names []string
+		seed  uint64
 		want  []harness.NodeID
 	}{
-		{nil, []harness.NodeID{"n3"}},
-		{[]string{"one"}, []harness.NodeID{"n3"}},
-		{[]string{"all"}, c.Nodes()},
-		{[]string{"n1"}, []harness.NodeID{"n1"}},
+		{nil, 0, []harness.NodeID{"n1"}},
+		{[]string{"one"}, 5, []harness.NodeID{"n3"}},
+		{[]string{"all"}, 0, c.Nodes()},
+		{[]string{"n1"}, 1, []harness.NodeID{"n1"}},
 	} {
-		k := &Kill{Names: test.names}
+		k := &Kill{Names: test.names, Seed: test.seed}
 		k.SetTarget(disklessTarget{})
 
 		var killed []harness.NodeID

@@ -30,6 +30,7 @@ type Kill struct {
 	// nodes ("n1-n3")
 	Names  []string
 	Timing schedule.Timing // fault durations and gaps
+	Seed   uint64          // of the run; it chooses the one node that is killed if the store has no disk
 
 	upgrading bool // the nodes start on an old version
 	diskless  bool // see [optional.Traits]
@@ -137,7 +138,7 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	drawn := killFaults.withFaults(explicitNodeMakers(names, nodes)).forLayout(k.layout).planFaults(r,
 		nodes, span, k.Timing, names)
 	if k.diskless {
-		confineSingleNodeKills(drawn, nodes)
+		k.confineSingleNodeKills(drawn, nodes)
 	}
 
 	for _, f := range k.assignZoneNodes(r, nodes, drawn) {

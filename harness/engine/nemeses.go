@@ -31,7 +31,7 @@ func FaultKinds() (names []string) {
 // ComposeNemeses composes the nemeses of a comma-separated list. A kind may be followed by names of
 // its faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
 func ComposeNemeses(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
-	return composeWithKindTiming(list, dir, func(string) schedule.Timing { return timing }, nil)
+	return composeWithKindTiming(list, dir, func(string) schedule.Timing { return timing }, nil, 0)
 }
 
 // buildNemesis returns the nemesis of a test. events are those of the target file. points may be nil.
@@ -40,10 +40,10 @@ func (t Test) buildNemesis(
 ) (harness.Nemesis, error) {
 	if !t.RunsFaultKindsInSequence() {
 		timing := func(string) schedule.Timing { return t.faultTiming(terms) }
-		return composeWithKindTiming(t.Nemesis, t.Dir, timing, points)
+		return composeWithKindTiming(t.Nemesis, t.Dir, timing, points, t.Seed)
 	}
 	turns := t.faultTurnPlanner(terms, events)
-	n, err := composeWithKindTiming(t.Nemesis, t.Dir, turns.Timing, points)
+	n, err := composeWithKindTiming(t.Nemesis, t.Dir, turns.Timing, points, t.Seed)
 	if err != nil {
 		return nil, err
 	}
@@ -51,12 +51,15 @@ func (t Test) buildNemesis(
 }
 
 func composeWithKindTiming(
-	list, dir string, timing func(kind string) schedule.Timing, points *crashpoint.Queue,
+	list, dir string, timing func(kind string) schedule.Timing, points *crashpoint.Queue, seed uint64,
 ) (harness.Nemesis, error) {
 	newNemesis := func(k nemesis.Kind, faults []string) harness.Nemesis {
 		n := k.New(faults, timing(k.Name))
 		if crash, ok := n.(*nemesis.Crash); ok && points != nil {
 			crash.Queue = points
+		}
+		if kill, ok := n.(*nemesis.Kill); ok {
+			kill.Seed = seed
 		}
 		return n
 	}

@@ -164,7 +164,7 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.doubts = append(a.doubts, eventDoubts...)
 	a.doubts.Add(doubt.UncheckedClaim, uncheckedClaimDoubts(a.Result)...)
 
-	a.remarks = slices.Concat(mixed, unseen, untested, lowRateRemarks(a.Result))
+	a.remarks = slices.Concat(mixed, unseen, untested, lowRateRemarks(a.Result), disklessRemarks(a.Result))
 }
 
 // AddTrouble adds a reason why the run did not finish normally.

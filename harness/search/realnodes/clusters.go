@@ -240,7 +240,7 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 		lasting &^= harness.ImpairsDisk
 	}
 
-	isLasting := func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) }
+	isLasting := func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) || f.Fault.Diskless }
 	slowsRestarts := r.Purpose == forControl && res.Stats.OK*r.valueBytes() > controlBytesMax
 	return passed && !slices.ContainsFunc(res.Faults, isLasting) && !slowsRestarts && c.Reusable() &&
 		r.UpgradeFrom == "" && len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
