@@ -41,6 +41,9 @@ func Screen(r hunt.Result) report.Screen {
 
 	for i, g := range p.UnnamedGroups() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Frequency(g))
+		if problem, isUnknown := strings.CutPrefix(g.Problem, "UNKNOWN: "); isUnknown { // its kind has no numbers
+			line = fmt.Sprintf("unknown in %s, for example: %s", p.Frequency(g), problem)
+		}
 		for _, shape := range g.Shapes() {
 			line += fmt.Sprintf("; %s: %d of %d shrunk", shape.Shape, shape.Count, shape.Of)
 		}

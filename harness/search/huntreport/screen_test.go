@@ -42,3 +42,12 @@ func TestScreenHasTheTableOfTheFirstFailure(t *testing.T) {
 func TestScreenOfANoisyHuntKeepsItsSize(t *testing.T) {
 	expectInReport(t, screenOf(t, noisyHunt()), "further failures are on the page", "report: ")
 }
+
+func TestScreenGivesTheReasonOfUnknownRunsWithItsNumbers(t *testing.T) {
+	r := huntOf("", runUnder(""), runUnder("kill", "register lost-write b"))
+	r.Groups = append(r.Groups, hunt.Group{
+		End: string(harness.Unknown), What: "fault f# was not verified",
+		Count: 1, Problem: "UNKNOWN: fault f2 was not verified",
+	})
+	expectInReport(t, screenOf(t, r), "unknown in 1 of 2 runs, for example: fault f2 was not verified")
+}
