@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"sync"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
@@ -27,15 +28,17 @@ func (s source) readAhead(yield func(*harness.Op) error) (notes []string, err er
 	}
 
 	var parseErr error
-	go func() {
+	var parser sync.WaitGroup
+	parser.Go(func() {
 		defer close(full)
 		notes, parseErr = s.fillChunks(empty, full)
-	}()
+	})
 
 	err = consumeChunks(full, empty, yield)
 	close(empty)
-	for range full { // the parser closes it last
+	for range full { // the parser may still be handing over chunks
 	}
+	parser.Wait()
 	return notes, cmp.Or(err, parseErr) // an error of yield is about an earlier line
 }
 
