@@ -34,6 +34,13 @@ func getCommand(g *globalFlags) *cobra.Command {
 			}
 
 			res, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
+				// The note comes first, because a value may not end its line.
+				if len(res.Siblings) > 1 {
+					fmt.Fprintf(cmd.ErrOrStderr(), "%d siblings: concurrent writes. 'cartwheelctl "+
+						"siblings %s' shows them, a put with --merge replaces them\n",
+						len(res.Siblings), plaintext.QuoteIfNeeded(args[0]))
+				}
+
 				live, end := client.Live(res.Siblings), ""
 				if g.isTerminal || len(live) > 1 {
 					end = "\n"
@@ -42,11 +49,6 @@ func getCommand(g *globalFlags) *cobra.Command {
 					if _, err := fmt.Fprintf(g.rawStdout, "%s%s", s.Value, end); err != nil {
 						return fmt.Errorf("print the value: %w", err)
 					}
-				}
-				if len(res.Siblings) > 1 {
-					fmt.Fprintf(cmd.ErrOrStderr(), "%d siblings: concurrent writes. 'cartwheelctl "+
-						"siblings %s' shows them, a put with --merge replaces them\n",
-						len(res.Siblings), plaintext.QuoteIfNeeded(args[0]))
 				}
 				return nil
 			})
