@@ -257,7 +257,7 @@ bench/release: build ## compare CPU time and memory with RELEASE (default: the l
 
 .PHONY: bench/hunt
 bench/hunt: build ## measure how much faster two workers search SEEDS seeds than one
-	@harness/search/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
+	@harness/lab/bench/workers.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
 
 .PHONY: bench/search
 bench/search: build ## hunt blindly for known bugs (all, or STORES), each for TIME (default 10m)

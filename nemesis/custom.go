@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-// A customFault is one fault that the user's code injects: a [Func] or a [Script]. Its methods are
+// A customFault is one fault that the user's code injects: a [Func] or a [Program]. Its methods are
 // called with the registry's lock held.
 type customFault interface {
 	start(ctx context.Context) error

@@ -77,7 +77,7 @@ func composeWithKindTiming(
 	for name, faults := range ParseNemesisList(list) {
 		i := slices.Index(FaultKinds(), name)
 		switch {
-		case nemesis.IsScript(name) && !seen[name]:
+		case nemesis.IsProgram(name) && !seen[name]:
 		case name == AllNemeses:
 			return nil, Invalidf(
 				"nemesis %q: %q cannot be combined with others; it means every kind that the cluster supports",
@@ -95,11 +95,11 @@ func composeWithKindTiming(
 		seen[name] = true
 	}
 
-	if scripts := ScriptNemesis(list, dir); scripts != nil {
+	if scripts := ProgramNemesis(list, dir); scripts != nil {
 		if err := scripts.Find(); err != nil {
 			return nil, Invalidf("%w", err)
 		}
-		scripts.Timing, parts = timing(nemesis.ScriptKind), append(parts, scripts)
+		scripts.Timing, parts = timing(nemesis.ProgramKind), append(parts, scripts)
 	}
 	if len(parts) == 0 {
 		return nemesis.None{}, nil
@@ -206,7 +206,7 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	list = t.Nemesis
 	for _, f := range faults {
 		switch {
-		case f.Kind == nemesis.ScriptKind:
+		case f.Kind == nemesis.ProgramKind:
 			if list == AllNemeses || !ListsFaultKind(list, f.Name) {
 				return nil, NoNemesis, Invalidf("%s: fault %s runs the script %q: name it in "+
 					"--nemesis to allow that", t.Schedule, f.ID, f.Name)
@@ -223,19 +223,19 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	return append([]harness.Fault{}, faults...), list, nil // non-nil: nil would mean random faults
 }
 
-// ScriptNemesis returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
+// ProgramNemesis returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
 // Their paths are relative to dir.
-func ScriptNemesis(list, dir string) *nemesis.Script {
+func ProgramNemesis(list, dir string) *nemesis.Program {
 	programs := make(map[string][]string)
 	for name, faults := range ParseNemesisList(list) {
-		if nemesis.IsScript(name) {
+		if nemesis.IsProgram(name) {
 			programs[name] = faults
 		}
 	}
 	if len(programs) == 0 {
 		return nil
 	}
-	return &nemesis.Script{Programs: programs, Dir: dir}
+	return &nemesis.Program{Programs: programs, Dir: dir}
 }
 
 // MayHaveEffect reports whether the test's nemeses may inject a fault with any of the effects.
@@ -246,8 +246,8 @@ func (t Test) MayHaveEffect(effects harness.Effect) bool {
 	}
 
 	for kind, names := range ParseNemesisList(list) {
-		if nemesis.IsScript(kind) {
-			kind = nemesis.ScriptKind
+		if nemesis.IsProgram(kind) {
+			kind = nemesis.ProgramKind
 		}
 		for _, name := range append(names, "") {
 			if (harness.Fault{Kind: kind, Name: name}).Does(effects) {

@@ -101,7 +101,7 @@ func CommandRequirements(t engine.Test) (all []string) {
 	}
 
 	for name := range engine.ParseNemesisList(j.Nemesis) {
-		if nemesis.IsScript(name) {
+		if nemesis.IsProgram(name) {
 			all = append(all, name)
 		}
 	}

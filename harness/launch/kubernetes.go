@@ -86,7 +86,7 @@ func (j Job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	switch {
 	case j.Capture != "" || j.Image != "" || j.Keep:
 		return refuse("--capture, --image and --keep are not for Kubernetes")
-	case j.UpgradeFrom != "" || engine.ScriptNemesis(j.Nemesis, "") != nil:
+	case j.UpgradeFrom != "" || engine.ProgramNemesis(j.Nemesis, "") != nil:
 		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
 	case j.hasDefaultTarget():
 		j.Hooks = Hooks{} // the pod reports the notes

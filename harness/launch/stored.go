@@ -47,7 +47,7 @@ func (j Job) storeLocation() harness.Where {
 			return login.IsFileSetting(name) && !filepath.IsAbs(path)
 		})
 
-	if engine.ScriptNemesis(j.Nemesis, "") != nil {
+	if engine.ProgramNemesis(j.Nemesis, "") != nil {
 		w.Dir = cmp.Or(j.Dir, workingDir())
 	}
 
@@ -226,7 +226,7 @@ func (j Job) checkFilesExist() error {
 		errs = append(errs, err)
 	}
 
-	if scripts := engine.ScriptNemesis(j.Nemesis, j.Dir); scripts != nil {
+	if scripts := engine.ProgramNemesis(j.Nemesis, j.Dir); scripts != nil {
 		errs = append(errs, scripts.Find())
 	}
 	if j.Client != "" {

@@ -5,7 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/reference/sim"
-	"cartwheel/harness/reference/sim/monitor"
+	"cartwheel/harness/reference/sim/invariant"
 )
 
 // Simulate returns a function that makes a simulated cluster, and the target that connects to it.
@@ -18,7 +18,7 @@ func Simulate(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, e
 
 	target := NewSeededTarget(sim.WriteIDSource(tier.Seed)).WithOptions(o)
 	if tier.Wire.RoundArrivalsTo == 0 { // the monitor needs a total order of events
-		m := monitor.New(Configure(o))
+		m := invariant.New(Configure(o))
 		tier.Watch = m.Watch
 		target.SetMonitor(m.Flaws)
 	}

@@ -82,7 +82,7 @@ func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.usedKinds[f.Kind] = true
-		if f.Kind == nemesis.ScriptKind { // Nemesis names it by its path
+		if f.Kind == nemesis.ProgramKind { // Nemesis names it by its path
 			s.usedKinds[filepath.Clean(f.Name)] = true
 		}
 	})

@@ -3,5 +3,5 @@
 // [Search.Run] is "cartwheel sim", and [Hunt.RunPart] is "cartwheel hunt". Seeds run in worker
 // processes, which call [Search.ServeAsWorker].
 //
-// [RegressionRunner] is "cartwheel regress". Package realnodes has the hunt on real nodes.
+// [RegressionRunner] is "cartwheel regress". Package hunt has the hunt on real nodes.
 package search

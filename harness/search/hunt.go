@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/program"
 	"cartwheel/store/build"
 )
@@ -24,21 +24,21 @@ import (
 type Hunt struct {
 	Search
 	Part, Parts int
-	Shrink      int // see hunt.Plan
+	Shrink      int // see result.Plan
 	Stop        StopRules
 	Folder      string // for the parts; default: in Results, named after the plan and the build
 	Results     string
 }
 
-// StopRules end a hunt before its last seed, see [hunt.Plan].
+// StopRules end a hunt before its last seed, see [result.Plan].
 type StopRules struct {
 	Budget   time.Duration
 	FailFast bool
 }
 
 // Plan returns what all parts must agree on.
-func (h Hunt) Plan() hunt.Plan {
-	return hunt.Plan{
+func (h Hunt) Plan() result.Plan {
+	return result.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.WorkerFlags,
 		SeedsPerEventMin: h.verdictRules().SeedsPerEventMin, Budget: h.Stop.Budget, FailFast: h.Stop.FailFast,
 	}
@@ -46,8 +46,8 @@ func (h Hunt) Plan() hunt.Plan {
 
 // RunPart runs or resumes the part with the number h.Part. If h.Folder is empty, RunPart sets that
 // field to the default folder.
-func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
-	p = hunt.Part{Plan: h.Plan(), Number: h.Part}
+func (h *Hunt) RunPart(ctx context.Context) (p result.Part, err error) {
+	p = result.Part{Plan: h.Plan(), Number: h.Part}
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
@@ -56,12 +56,12 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	}
 
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
-	err = h.Resume(&p, func(claim *hunt.Claim) error {
+	err = h.Resume(&p, func(lock *result.Lock) error {
 		h.PrintPlan(p.Plan.Share(p.Number))
 		shrinking := h.Search
-		shrinking.ShrinkDir, shrinking.SeedTimeLimit = claim.Scratch, shrinkTimeoutFactor*h.SeedTimeLimit
-		return hunt.RunPart(ctx, &p, hunt.Options{
-			Run: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save,
+		shrinking.ShrinkDir, shrinking.SeedTimeLimit = lock.Scratch, shrinkTimeoutFactor*h.SeedTimeLimit
+		return result.RunPart(ctx, &p, result.Options{
+			Run: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: lock.Save,
 			Progressf: h.Progressf,
 		})
 	})
@@ -70,22 +70,22 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 
 // Resume locks a part in the hunt's folder, and loads the part's saved state into p. Resume then
 // calls run, unless the part has already finished.
-func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
-	claim, err := hunt.ClaimPart(h.Folder, p.Number)
+func (h *Hunt) Resume(p *result.Part, run func(*result.Lock) error) (err error) {
+	lock, err := result.LockPart(h.Folder, p.Number)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, claim.Close()) }()
+	defer func() { err = errors.Join(err, lock.Close()) }()
 
 	if filepath.Dir(filepath.Clean(h.Folder)) == filepath.Clean(h.Results) {
 		runner.PointLatest(filepath.Clean(h.Folder))
 		// With this link, latest/index.html opens the hunt's report, as it opens the report of a
 		// single test. The error is ignored, because the link may exist already.
-		_ = os.Symlink(huntreport.PageFile, filepath.Join(h.Folder, report.IndexFile))
+		_ = os.Symlink(page.PageFile, filepath.Join(h.Folder, report.IndexFile))
 	}
 
 	image := p.Plan.Image
-	switch *p, err = claim.Resume(*p); {
+	switch *p, err = lock.Resume(*p); {
 	case errors.Is(err, campaign.ErrDamaged):
 		h.Progressf("%v; running it again", err)
 	case err != nil:
@@ -101,7 +101,7 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 				"of both images; to test only the new image, choose another --folder")
 		}
 	}
-	return run(claim)
+	return run(lock)
 }
 
 // IdentifyBinary returns the path of a binary, by default the running one, and an identifier with

@@ -13,16 +13,16 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/seeds"
 	"cartwheel/internal/confidence"
 )
 
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result
 // is that of the seeds so far.
-func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
+func (s Search) Run(ctx context.Context) (*result.Result, error) {
 	s.PrintPlan(s.First, s.Seeds)
-	var all hunt.Part
+	var all result.Part
 	t, ranTwice := &all.Tally, 0
 	begin, cpu := time.Now(), childrenCPU()
 	err := campaign.Campaign[uint64, seeds.Outcome]{
@@ -33,7 +33,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 			if o.Again != nil || o.Differs {
 				ranTwice++
 			}
-			if text := hunt.DescribeProblem(o); text != "" {
+			if text := result.DescribeProblem(o); text != "" {
 				s.Print("seed %d %s\n  repeat with: %s", o.Seed, text, s.repeatCommand(o.Seed))
 			}
 			return t.Failures == 0 || s.KeepGoing
@@ -45,8 +45,8 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 		},
 	}.Run(ctx)
 
-	r := &hunt.Result{
-		Plan: hunt.Plan{Seeds: s.Seeds}, Verdict: t.Verdict(s.verdictRules(), err == nil), Tally: *t,
+	r := &result.Result{
+		Plan: result.Plan{Seeds: s.Seeds}, Verdict: t.Verdict(s.verdictRules(), err == nil), Tally: *t,
 		Groups: all.Groups, Took: time.Since(begin),
 	}
 	if never := t.MissingEvents(s.verdictRules()); len(never) > 0 {
@@ -61,7 +61,7 @@ func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
 	return r, err
 }
 
-func (s Search) printSummary(r *hunt.Result, ranTwice int, cpu time.Duration) {
+func (s Search) printSummary(r *result.Result, ranTwice int, cpu time.Duration) {
 	t := r.Tally
 	word, failures := t.VerdictText(r.Verdict)
 	s.Print("%s: %s: %d valid, %d unknown, %s; %d ran twice",

@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/program"
 )
 
@@ -114,13 +114,13 @@ func (s Search) repeatCommand(seed uint64) string {
 	return j.CommandLine()
 }
 
-// SeedsPerEventMin is the value of hunt.Rules.SeedsPerEventMin for a search over all workloads. In
+// SeedsPerEventMin is the value of result.Rules.SeedsPerEventMin for a search over all workloads. In
 // such a search only a few seeds run each workload, so all of those seeds may lack a required event
 // by chance.
 const SeedsPerEventMin = 5
 
-func (s Search) verdictRules() hunt.Rules {
-	r := hunt.Rules{UnknownOK: s.UnknownOK}
+func (s Search) verdictRules() result.Rules {
+	r := result.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
 		r.SeedsPerEventMin = SeedsPerEventMin
 	}

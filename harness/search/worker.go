@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/reference/sim/wire"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/seeds"
 	"cartwheel/harness/search/shrink"
@@ -46,7 +46,7 @@ func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 		r.Error = err.Error()
 	}
 
-	r.Data, err = json.Marshal(hunt.FindingOf(res, lines.n))
+	r.Data, err = json.Marshal(result.Summarize(res, lines.n))
 	if err != nil {
 		r.Error = errors.Join(errors.New(r.Error), err).Error()
 	}
@@ -76,7 +76,7 @@ const (
 func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 	small, err := s.findSmallestRun(ctx, j.Seed)
 	if err == nil {
-		r.Data, err = json.Marshal(hunt.SummarizeShrunkRun(small.Outcome))
+		r.Data, err = json.Marshal(result.SummarizeShrunkRun(small.Outcome))
 	}
 	if err != nil {
 		r.Failed, r.Error = true, err.Error()

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/harness/search/findings"
+	"cartwheel/harness/search/published"
 	"cartwheel/harness/target"
 	"cartwheel/internal/manualtest"
 )
@@ -20,12 +20,12 @@ var inReadme = []string{"cassandra/counter", "weaviate/quorum", "minio/lost-writ
 // TestGoldenFindings compares the tables of findings with the target files and the recorded runs.
 // Each finding must have been reproduced with the flags that its file has now.
 func TestGoldenFindings(t *testing.T) {
-	all, err := findings.Select(nil)
+	all, err := published.Select(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	rows, err := findings.LoadRows("builtin/reproduced.json")
+	rows, err := published.LoadRows("builtin/reproduced.json")
 	if err != nil || len(rows) != len(all) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}

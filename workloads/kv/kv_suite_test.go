@@ -13,7 +13,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"cartwheel/harness"
-	"cartwheel/harness/search/findings"
+	"cartwheel/harness/search/published"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
 )
@@ -44,7 +44,7 @@ type trial struct {
 // It writes the findings' schedules into dir.
 func allTrials(dir string) ([]trial, error) {
 	all := slices.Concat(basicTrials, deleteTrials, clockTrials, diskTrials, operationTrials, transactionTrials)
-	known, err := findings.Select(nil)
+	known, err := published.Select(nil)
 	for _, f := range known {
 		if slices.Contains(raceFindings, f.Name()) || f.Manual {
 			continue

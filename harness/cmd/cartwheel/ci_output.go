@@ -10,8 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
-	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 )
 
@@ -46,13 +46,13 @@ func (a *app) printAndRecordResult(res harness.Result, next ...report.Command) e
 
 // setVerdictAndWriteCIFiles sets the verdict of a search and writes the CI files. r is nil if the
 // search did not start.
-func (a *app) setVerdictAndWriteCIFiles(r *hunt.Result) error {
+func (a *app) setVerdictAndWriteCIFiles(r *result.Result) error {
 	if r == nil {
 		return nil
 	}
 	a.verdict = r.Verdict
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, huntreport.WriteJUnit, *r),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, huntreport.WriteMarkdown, *r))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, page.WriteJUnit, *r),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, page.WriteMarkdown, *r))
 }
 
 // writeCIFiles writes the CI files, unless there was no run.

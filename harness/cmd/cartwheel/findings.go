@@ -8,12 +8,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/search/findings"
+	"cartwheel/harness/search/published"
 	"cartwheel/internal/seed"
 )
 
 func (a *app) findingsCommand() *cobra.Command {
-	r := findings.Replayer{Progressf: a.progressf}
+	r := published.Replayer{Progressf: a.progressf}
 	var list bool
 	var results, record string
 	c := &cobra.Command{
@@ -35,8 +35,8 @@ were inconclusive.`,
 			if r.Count < 1 {
 				return fmt.Errorf("%w: --count must be positive", errUsage)
 			}
-			if r.Findings, err = findings.Select(args); err == nil && record != "" {
-				_, err = findings.LoadRows(record)
+			if r.Findings, err = published.Select(args); err == nil && record != "" {
+				_, err = published.LoadRows(record)
 			}
 			if err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
@@ -49,7 +49,7 @@ were inconclusive.`,
 				return nil
 			}
 
-			r.Findings = slices.DeleteFunc(r.Findings, func(f findings.Finding) bool {
+			r.Findings = slices.DeleteFunc(r.Findings, func(f published.Finding) bool {
 				return f.Manual && len(args) == 0
 			})
 			if !c.Flags().Changed("seed") {
@@ -58,12 +58,12 @@ were inconclusive.`,
 
 			a.print("SEED %d", r.Seed)
 			r.Folder, r.Env = newResultsPath(results, "findings"), a.newEnv()
-			r.OnDone = func(f findings.Finding, row findings.Row) error {
+			r.OnDone = func(f published.Finding, row published.Row) error {
 				a.printAndRecordFinding(f, row)
 				if record == "" {
 					return nil
 				}
-				return findings.SaveRow(record, f.Name(), row)
+				return published.SaveRow(record, f.Name(), row)
 			}
 			return r.Run(c.Context())
 		},
@@ -79,7 +79,7 @@ were inconclusive.`,
 }
 
 // printAndRecordFinding prints a finding's result, and adds it to the command's verdict.
-func (a *app) printAndRecordFinding(f findings.Finding, row findings.Row) {
+func (a *app) printAndRecordFinding(f published.Finding, row published.Row) {
 	verdict := row.Verdict()
 	a.verdict = harness.Worst(cmp.Or(a.verdict, verdict), verdict)
 	word := map[harness.Verdict]string{

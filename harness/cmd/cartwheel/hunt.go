@@ -21,7 +21,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
 	"cartwheel/workloads/kv"
@@ -178,7 +178,7 @@ func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: give both --part and --parts", errUsage)
 	case f.Changed("parts"):
 	case h.platform != "":
-		h.Parts = hunt.ChoosePartCount(h.Seeds)
+		h.Parts = result.ChoosePartCount(h.Seeds)
 	default:
 		h.Parts = 1
 	}
@@ -191,7 +191,7 @@ func (a *app) huntLocally(ctx context.Context, h huntOptions) error {
 	return a.finishHuntPart(ctx, h, p, err)
 }
 
-func (a *app) finishHuntPart(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
+func (a *app) finishHuntPart(ctx context.Context, h huntOptions, p result.Part, err error) error {
 	if err := a.explainHuntError(ctx, err); err != nil {
 		// An error must not hide the failures before it.
 		if len(p.Groups) > 0 && !h.mergedElsewhere && !errors.Is(err, errUsage) {

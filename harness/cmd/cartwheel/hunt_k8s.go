@@ -11,7 +11,7 @@ import (
 
 	"cartwheel/harness/cluster/k8s/job"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 )
 
 // huntOnKubernetes has pods run the parts, and merges them here.
@@ -56,14 +56,14 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			Keep:        keep,
 			Printf:      a.progressf,
 			Args: append([]string{
-				"hunt", "--pod-of=" + hunt.FormatRanges(numbers), "--folder=" + job.Scratch,
+				"hunt", "--pod-of=" + result.FormatRanges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.SeedTimeLimit),
 				"--called-as=" + h.Job.Program,
 			}, plan.Args()...),
 		})
 	}
 
-	if err := a.explainHuntError(ctx, hunt.RunMissingParts(ctx, h.Folder, plan, run, a.progressf)); err != nil {
+	if err := a.explainHuntError(ctx, result.RunMissingParts(ctx, h.Folder, plan, run, a.progressf)); err != nil {
 		return err
 	}
 	return a.mergeHuntParts(h.Folder, h.UnknownOK)
@@ -72,7 +72,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 // huntInPod runs the part that this pod's Job index selects, and prints the encoded result.
 func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 	a.err = a.out // a pod's log may reorder lines of different streams
-	numbers, err := hunt.ParseRanges(h.jobParts)
+	numbers, err := result.ParseRanges(h.jobParts)
 	if err != nil {
 		return fmt.Errorf("%w: --pod-of: %w", errUsage, err)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 )
 
@@ -26,7 +26,7 @@ other flags or another build. With any of these the hunt is not valid.`,
 		Args:    withUsageError(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			err := a.mergeHuntParts(args[0], unknownOK)
-			if errors.Is(err, hunt.ErrNoParts) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+			if errors.Is(err, result.ErrNoParts) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
 			return err
@@ -40,11 +40,11 @@ other flags or another build. With any of these the hunt is not valid.`,
 }
 
 func (a *app) mergeHuntParts(folder string, unknownOK bool) error {
-	r, err := hunt.Merge(folder, unknownOK)
+	r, err := result.Merge(folder, unknownOK)
 	if err != nil {
 		return err
 	}
 	a.verdict, r.Folder, r.Program = r.Verdict, folder, programName(os.Args[0])
-	pageErr := huntreport.WritePage(folder, r)
+	pageErr := page.WritePage(folder, r)
 	return errors.Join(pageErr, interrupt.IgnoreClosedOutput(a.printHuntResult(r)), a.setVerdictAndWriteCIFiles(&r))
 }

@@ -16,8 +16,8 @@ import (
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
-	"cartwheel/harness/search/realnodes"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 )
 
@@ -91,8 +91,8 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOpti
 	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
 		return fmt.Errorf("%w: --baseline is empty", errUsage)
 	}
-	if f.Changed("deadline") && h.deadline < realnodes.DeadlineMin {
-		return fmt.Errorf("%w: --deadline %v: must be at least %v", errUsage, h.deadline, realnodes.DeadlineMin)
+	if f.Changed("deadline") && h.deadline < hunt.DeadlineMin {
+		return fmt.Errorf("%w: --deadline %v: must be at least %v", errUsage, h.deadline, hunt.DeadlineMin)
 	}
 	if h.overtime < 0 {
 		return fmt.Errorf("%w: --overtime %v: must not be negative", errUsage, h.overtime)
@@ -112,7 +112,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOpti
 	} else if !f.Changed("budget") {
 		h.Stop.Budget = 0
 	}
-	real := realnodes.Hunt{
+	real := hunt.Hunt{
 		Hunt: h.Hunt, Budget: h.Stop.Budget, Deadline: h.deadline, FailFast: h.Stop.FailFast,
 		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
 		PlainKeys: f.Changed("unusual-keys") && !h.Job.UnusualKeys,
@@ -137,7 +137,7 @@ const verdictTime = time.Second
 
 // runRealNodesHunt runs a hunt and gives its verdict. The hunt's log has all that is known at any
 // time, so neither a kill after a signal nor a clean-up that hangs leaves the job without a result.
-func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h huntOptions) error {
+func (a *app) runRealNodesHunt(ctx context.Context, real *hunt.Hunt, h huntOptions) error {
 	var folder atomic.Pointer[string]
 	folder.Store(new(""))
 	real.OnLogOpened = func() { folder.Store(new(real.Folder)) }
@@ -150,7 +150,7 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 	})
 
 	type outcome struct {
-		part hunt.Part
+		part result.Part
 		err  error
 	}
 	ended := make(chan outcome, 1)
@@ -165,29 +165,29 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 		overdue = time.After(h.deadline - verdictTime)
 	}
 
-	var result outcome
+	var last outcome
 	select {
-	case result = <-ended:
+	case last = <-ended:
 		running.Wait()
 		h.Folder = real.Folder
 	case <-overdue: // the hunt is abandoned, and ends with the process
-		result.err = fmt.Errorf("%w before the hunt had cleaned up: run 'cartwheel clean', and check that "+
+		last.err = fmt.Errorf("%w before the hunt had cleaned up: run 'cartwheel clean', and check that "+
 			"no fault is left", interrupt.ErrDeadline)
 	}
 
 	stopFollowing()
-	if errors.Is(result.err, interrupt.ErrDeadline) {
+	if errors.Is(last.err, interrupt.ErrDeadline) {
 		h.Folder = *folder.Load()
 	}
-	return a.finishHuntPart(ctx, h, result.part, result.err)
+	return a.finishHuntPart(ctx, h, last.part, last.err)
 }
 
 // saveHuntSoFar writes the page and the JUnit file of a hunt that is still running, see
 // [onInterrupt].
 func (a *app) saveHuntSoFar(folder string, unknownOK bool) {
-	if r, err := hunt.Merge(folder, unknownOK); err == nil {
+	if r, err := result.Merge(folder, unknownOK); err == nil {
 		r.Folder, r.Program = folder, programName(os.Args[0])
-		_ = huntreport.WritePage(folder, r)
-		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, huntreport.WriteJUnit, r)
+		_ = page.WritePage(folder, r)
+		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, page.WriteJUnit, r)
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/report"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/plaintext"
 )
 
@@ -62,7 +62,7 @@ func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next
 
 // nextStepAfterHunt returns the step that follows a hunt of a user's store that has passed, unless
 // it runs in CI. Other hunts have their own commands or advice.
-func (a *app) nextStepAfterHunt(r hunt.Result) []string {
+func (a *app) nextStepAfterHunt(r result.Result) []string {
 	const workflow = ".github/workflows/cartwheel.yml"
 	if r.Plan.Target == "" || r.Verdict != harness.Valid || a.ci.arguments() != nil {
 		return nil

@@ -5,8 +5,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
-	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 )
 
 const verboseUsage = "print all checks, faults and measurements, and not only one screen"
@@ -34,10 +34,10 @@ func (a *app) printResult(res harness.Result, closing []string, next ...report.C
 }
 
 // printHuntResult prints the result of a hunt whose page has been written.
-func (a *app) printHuntResult(r hunt.Result) error {
-	s, next := huntreport.Screen(r), a.nextStepAfterHunt(r)
+func (a *app) printHuntResult(r result.Result) error {
+	s, next := page.Screen(r), a.nextStepAfterHunt(r)
 	if a.verbose {
-		a.print("%s\nreport: %s", huntreport.Text(r), s.Report)
+		a.print("%s\nreport: %s", page.Text(r), s.Report)
 		a.printClosing(next, nil)
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/search"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/program"
 )
 
@@ -84,7 +84,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 
 // rerunFailuresForReports reruns the first seed of each kind of failure, to write its history and
 // report.
-func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *hunt.Result, results string) error {
+func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *result.Result, results string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness/dev/noisetest"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/huntreport"
+	"cartwheel/harness/search/hunt/page"
+	"cartwheel/harness/search/hunt/result"
 )
 
 // Once a stored run has been read, nothing depends on the sentences of its release.
@@ -48,7 +48,7 @@ func TestSentencesOfStoredHuntsDecideNothing(t *testing.T) {
 }
 
 type huntOutcome struct {
-	hunt.Result
+	result.Result
 	Label, Advice string
 }
 
@@ -59,7 +59,7 @@ var (
 
 func mergeHunt(t *testing.T, folder string) huntOutcome {
 	t.Helper()
-	r, err := hunt.Merge(folder, false)
+	r, err := result.Merge(folder, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,8 +69,8 @@ func mergeHunt(t *testing.T, folder string) huntOutcome {
 	return describeHunt(r)
 }
 
-func describeHunt(r hunt.Result) huntOutcome {
-	text := huntreport.Text(r)
+func describeHunt(r result.Result) huntOutcome {
+	text := page.Text(r)
 	outcome := huntOutcome{Result: r, Label: labelPattern.FindString(text)}
 	if m := advicePattern.FindStringSubmatch(text); m != nil {
 		outcome.Advice = m[1]
@@ -87,11 +87,11 @@ func scrambleHuntFile(t *testing.T, file string) {
 	}
 
 	var noisy []byte
-	if part, err := hunt.Decode(data); err == nil {
+	if part, err := result.Decode(data); err == nil {
 		noisy = noisetest.Scramble(part).Encode()
 	} else {
 		for line := range bytes.Lines(data) {
-			var e hunt.Entry
+			var e result.Entry
 			if campaign.Decode(line, &e) == nil {
 				line, _ = campaign.Encode(noisetest.Scramble(e)) // it has just been decoded
 			}

@@ -50,7 +50,7 @@ func newFakeCheckout(t *testing.T) fakeCheckout {
 	t.Helper()
 	f := fakeCheckout{t, t.TempDir()}
 	for _, pattern := range []string{
-		"Makefile", "harness/dev/make/*", "harness/search/hunt/bench.sh", "workloads/*/*_suite_test.go",
+		"Makefile", "harness/dev/make/*", "harness/lab/bench/workers.sh", "workloads/*/*_suite_test.go",
 	} {
 		names, _ := filepath.Glob(pattern)
 		for _, name := range names {

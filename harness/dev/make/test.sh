@@ -22,13 +22,13 @@ no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./st
 	./harness/lab/ancestor ./harness/lab/strategy $suites ./harness/dev/lint $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
 slow_race="./harness/reference/sim ./harness/target/client/columntest ./harness/reference
-	./harness/target/thirdparty ./harness/target/client/apiclient ./store/storage ./harness/search/realnodes"
+	./harness/target/thirdparty ./harness/target/client/apiclient ./store/storage ./harness/search/hunt"
 # Packages that "make test" leaves to "make test NAME=race".
 slow="$commands ./harness/dev/compat ./harness/target/rules ./store/cmd/..."
 # Packages that it leaves to "make test NAME=sim": the simulator, whole runs, and tools that do
 # many.
 simulated="$suites ./harness/reference/sim/... ./harness/launch ./harness/search/replay ./harness/search/seeds
-	./harness/search/shrink/trial ./harness/lab/... ./harness/search/mutation/... ./harness/search/realnodes
+	./harness/search/shrink/trial ./harness/lab/... ./harness/search/mutation/... ./harness/search/hunt
 	./harness/target/client/columntest ./harness/target/client/dynamotest ./harness/target/thirdparty"
 
 # Tests of hundreds of whole runs. "make test NAME=changed" leaves them out, and -short samples
@@ -36,7 +36,7 @@ simulated="$suites ./harness/reference/sim/... ./harness/launch ./harness/search
 exhaustive='Matrix|Mask|SimulatedHunts|RandomFormsOfAnswers'
 # Packages that sample tables or random histories with -short. The mode "exhaustive" runs all of their
 # tests in full.
-sampled="./harness/checker/property ./harness/verdict/imported ./harness/search/realnodes
+sampled="./harness/checker/property ./harness/verdict/imported ./harness/search/hunt
 	./harness/target/client/apiclient ./harness/checker/causality ./harness/checker/datatype
 	./harness/checker/register"
 
@@ -127,7 +127,7 @@ race)
 	go test -vet=off -timeout $limit $plain || status=$?
 	if [ -z "${SHORT:-}" ]; then
 		# The simulated hunts are not built with the race detector.
-		go test -vet=off -run TestSimulatedHunts ./harness/search/realnodes || status=$?
+		go test -vet=off -run TestSimulatedHunts ./harness/search/hunt || status=$?
 	fi
 	exit $status
 	;;

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -108,7 +108,7 @@ func (c noisyChecker) Check(ctx context.Context, h []harness.Op) harness.Finding
 // conclusions are what commands and hunts derive from the result of a run.
 type conclusions struct {
 	Advice       string
-	Finding      hunt.Finding
+	Summary      result.RunSummary
 	Degradations map[string]bool // by name: whether it is severe
 }
 
@@ -117,14 +117,14 @@ type conclusions struct {
 func ExpectSameConclusions(t testing.TB, res harness.Result) {
 	t.Helper()
 	ExpectSame(t, res, func(res harness.Result) conclusions {
-		c := conclusions{doubt.Advice(res), hunt.FindingOfRealRun(res), map[string]bool{}}
+		c := conclusions{doubt.Advice(res), result.SummarizeRealRun(res), map[string]bool{}}
 
 		triage := failure.Triage{AlwaysNameWorkload: true}
 		failures := triage.Classify(failure.InstancesInRun(res, nil))
 		for _, f := range failures {
-			c.Finding.Failures = append(c.Finding.Failures, hunt.GroupOf(f, hunt.Example{}))
+			c.Summary.Failures = append(c.Summary.Failures, result.GroupOf(f, result.Example{}))
 		}
-		c.Finding.Record.AddGrid(res, failures)
+		c.Summary.Record.AddGrid(res, failures)
 
 		res.Dir = "" // frequent errors are counted in the history, and not in the result
 		measurements, _ := failure.MeasureDegradations(res)

@@ -1,141 +1,170 @@
 package hunt
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/search/baseline"
+	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/secret"
+	"cartwheel/workloads/kv"
 )
 
-// A Baseline is the older build with which a hunt compares its failures.
-type Baseline struct {
-	Name   string `json:"name"`             // for people, such as "commit 1a2b3c4"
-	Commit string `json:"commit,omitempty"` // if it is a Git revision
-	// The shell command with which a bisection must build each commit, if any.
-	Rebuild string `json:"rebuild,omitempty"`
-	// The build under test is the same as the baseline, so nothing was replayed.
-	Identical bool `json:"identical,omitempty"`
-	// The code of the two builds differs, but their nodes run the same programs.
-	SamePrograms bool `json:"same_programs,omitempty"`
-	// The state saved by earlier hunts had no good commit to compare with, so the build under test
-	// has become the first baseline.
-	First bool `json:"first,omitempty"`
-}
-
-// LastGood describes a hunt whose baseline is the last good commit.
-type LastGood struct {
-	Head string `json:"head,omitempty"` // the commit under test; empty if tracked files are modified
-	Lost string `json:"lost,omitempty"` // the last good commit, if it no longer exists
-}
-
-// WhyLastGoodStays returns why the commit under test does not become the last good one, or "" if it
-// does. The plan must have LastGood.
-func (r Result) WhyLastGoodStays() string {
-	switch {
-	case r.Verdict != harness.Valid:
-		return "this hunt has not passed"
-	case r.Plan.LastGood.Head == "":
-		return "the checkout has uncommitted changes"
-	}
-
-	for _, g := range r.Groups {
-		if g.Comparison.KeepsLastGood {
-			return g.Name + " is undecided, and the baseline has never shown it"
-		}
-	}
-	return ""
-}
-
-// An Answer says whether a failure is new in the build under test.
-type Answer string
-
-// The answers. A regression makes a hunt invalid, and a suspected regression makes it unknown.
 const (
-	Regression Answer = "regression"
-	Suspected  Answer = "suspected regression"
-	Undecided  Answer = "undecided"
-	InBaseline Answer = "already in the baseline"
+	recordedRunsMax   = 300 // runs of one build that the state keeps
+	undecidedHuntsMax = 5   // hunts that go on with one undecided failure
 )
 
-// A Comparison is what the runs of both builds have shown about a failure.
-type Comparison struct {
-	Answer Answer `json:"answer"`
-	// As in "it recurred in 4 of 4 replays of this build, and in 0 of 4 of the baseline".
-	Evidence string `json:"evidence"`
-	// Of a regression: the size from which one run shows it, if the baseline has smaller ones.
-	AtLeast int `json:"at_least,omitempty"`
-	// Of a regression: the harm in the worst replay of the build under test, see [Group.Harm], and the
-	// most violations in a replay of the baseline.
-	Harm         string `json:"harm,omitempty"`
-	BaselineSize int    `json:"baseline_size,omitempty"`
-	// The name of a regression that is probably the same bug.
-	SameAs string `json:"same_as,omitempty"`
-	// Of a suspected regression: it has recurred in replays. Otherwise the time has ended before them.
-	HasRecurred bool `json:"has_recurred,omitempty"`
-	// Of an undecided failure: the next hunt must compare it with the same baseline.
-	KeepsLastGood bool `json:"keeps_last_good,omitempty"`
+// baselineState is the part of the state that hunts with a baseline pass on.
+type baselineState struct {
+	Good   string `json:"good,omitempty"`    // the commit for [LastGood]
+	GoodID string `json:"good_id,omitempty"` // its build
+	// The commits that take the place of Good if it is lost, the best first.
+	Fallbacks []string `json:"fallbacks,omitempty"`
+	// The runs of some builds, by their IDs. Tonight's build may be tomorrow's baseline.
+	Runs map[string][]runObservation `json:"runs,omitempty"`
+	// The regressions and the undecided failures, by baselineComparison.stateKey.
+	Open map[string][]suspect `json:"open,omitempty"`
 }
 
-// IsMoreUrgent reports whether an answer needs more attention than another.
-func IsMoreUrgent(a, b Answer) bool {
-	order := []Answer{InBaseline, Undecided, Suspected, Regression}
-	return slices.Index(order, a) > slices.Index(order, b)
-}
-
-// applyComparisons copies each comparison to the group of its failure. A compared failure gets a
-// group even if no run of this hunt has shown it, as when an earlier hunt has left it open.
-func (p *Part) applyComparisons(compared []Group) {
-	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
-	for _, c := range compared {
-		mergeIntoGroups(&p.Groups, c).copyComparison(c)
-	}
-}
-
-// copyComparison copies the comparison of another group. If the run that was compared has been
-// kept, that run becomes the example.
-func (g *Group) copyComparison(from Group) {
-	g.Comparison = from.Comparison
-	if from.First.Run != "" {
-		g.First, g.Problem, g.Caveat = from.First, from.Problem, from.Caveat
-		g.MayHaveOtherCause = g.MayHaveOtherCause && from.MayHaveOtherCause
-	}
-}
-
-// tallyAgainstBaseline returns the tally from which a hunt with a baseline gets its verdict. In
-// that tally, every failure except a regression counts as known. tallyAgainstBaseline also marks
-// the new failures that were never compared as undecided.
-func (r *Result) tallyAgainstBaseline() Tally {
-	t := r.Tally
-	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.EndedEarly, 0
-	if t.Grid.hasPassedWorkload() { // a check that no build can decide leaves the other checks valid
-		t.Known += t.LackingCoverage
+// prepareBaseline builds the baseline, if the hunt has one, and adds it to the plan. A baseline
+// that does not build is no error, but a problem that makes the hunt unknown.
+func (h *Hunt) prepareBaseline(ctx context.Context, p *result.Part, earlier baselineState) (err error) {
+	if h.Baseline == "" {
+		return nil
 	}
 
-	// An old bug can keep every run from checking a claim. The report warns of such a claim.
-	t.Claims = slices.DeleteFunc(slices.Clone(t.Claims), func(c ClaimRow) bool {
-		return slices.Contains(r.BaselineMissed, c.Name)
-	})
+	env := h.Job.Env
+	env.Results, env.Note = cmp.Or(h.Folder, h.Results), h.printNoteOnce
+	prepare := func(old string) (err error) {
+		h.baseline, err = baseline.Prepare(ctx, old, h.Job.Test, env)
+		return err
+	}
 
-	isRegression := func(g Group) bool { return g.Comparison.Answer == Regression }
-	for i, g := range r.Groups {
-		if failure.IsDegradation(g.Name) && g.Comparison.Answer != InBaseline {
-			r.Tally.Grid.addDegradation(g.Name)
+	old := h.Baseline
+	var lastGood *result.LastGood
+	if old == LastGood {
+		lastGood = &result.LastGood{Head: baseline.CleanHeadCommit(ctx)}
+		h.ancestors = baseline.AncestorCommits(ctx, fallbackCommitsMax/2)
+		old, err = prepareLastGood(earlier, lastGood, prepare)
+	} else {
+		err = prepare(old)
+	}
+	p.Plan.LastGood = lastGood
+
+	switch {
+	case errors.Is(err, engine.ErrInvalid), err != nil && ctx.Err() != nil:
+		return err
+	case err != nil:
+		h.baseline, p.Plan.Baseline.Name = nil, secret.RedactScript(cmp.Or(old, h.Baseline))
+		p.Problem, p.BaselineUnusable = fmt.Sprintf("there is no baseline to compare with: %v", err), true
+		return nil
+	case old == "" && lastGood.Head == "": // every hunt would be the first, and pass
+		return errors.Join(h.baseline.Close(), engine.Invalidf("--baseline %s: the first hunt becomes "+
+			"the baseline, so it needs a Git checkout without uncommitted changes", LastGood))
+	}
+	b := h.baseline
+	p.Plan.Baseline = result.Baseline{
+		Name: b.Name, Commit: b.Commit, Rebuild: secret.RedactScript(b.RebuildCommand), First: old == "",
+		Identical: old == "" || b.ID != "" && b.ID == b.CurrentID, SamePrograms: b.SamePrograms,
+	}
+	return nil
+}
+
+// newComparison returns nil if the hunt has no baseline.
+func (h *Hunt) newComparison() *baselineComparison {
+	if h.baseline == nil {
+		return nil
+	}
+	c := &baselineComparison{identical: h.log.Part.Plan.Baseline.Identical, buildID: h.baseline.ID}
+	if c.stateKey = cmp.Or(h.baseline.ID, h.baseline.Name); h.Baseline == LastGood {
+		c.stateKey = LastGood
+	}
+	return c
+}
+
+// nextSmokeTest is the source of a short run that shows whether the baseline serves at all. If nodes
+// of the current build crash or hang, which hides other errors, that build gets the same run.
+func (p *planner) nextSmokeTest() (round, bool) {
+	if p.comparison == nil || p.comparison.identical || p.stoppedByFailFast() {
+		return round{}, false
+	}
+
+	r, done := p.faultFreeRound(forTrialStart, largeValueLoadTime), len(p.roundsFor(forTrialStart))
+	r.OnBaseline = done == 0
+	if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
+		r.Workload = kv.Unique
+	}
+	return r, done == 0 || done == 1 && p.hasSeenCrashOrHang()
+}
+
+// addComparisonToEntry adds to an entry what its run means for the comparison.
+func (p *planner) addComparisonToEntry(
+	e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure,
+) {
+	r := e.Round
+	e.Observed = newRunObservation(a, instances)
+
+	if p.comparison.identical || r.OnBaseline && r.Purpose != forTrialStart && !e.Observed.Cut {
+		for _, c := range filter(a.Claims, harness.ClaimResult.Missed) {
+			e.BaselineMissed = append(e.BaselineMissed, c.Name)
 		}
+	}
+	if r.OnBaseline {
+		if r.Purpose == forTrialStart && a.successfulWrites() == 0 {
+			e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
+			e.BaselineUnusable = true
+		}
+		return
+	}
 
-		switch {
-		case g.Comparison.Answer == Regression:
-			t.Found++
-		case g.Comparison.Answer == Suspected && !slices.ContainsFunc(r.Groups, isRegression):
-			r.addProblem("%s", g.Suspicion())
-		case g.Comparison.Answer == "" && g.Name != "" && r.Plan.Known[g.Name] == "":
-			r.Groups[i].Comparison = Comparison{Answer: Undecided, Evidence: "its run did not finish"}
+	for i, g := range e.failures() {
+		if p.isNewFailure(g) {
+			s := suspect{Group: g, Sighting: newObservedAnomaly(failures[i].Instance), Run: r.asRun()}
+			s.setClosestFault(a.Result, failures[i].ClosestFault())
+			e.Suspects = append(e.Suspects, s)
 		}
 	}
-	return t
+	if !isConfigRefusal(a.err) {
+		p.addSevereDegradations(e, a.measurements, a.example())
+	}
 }
 
-// Suspicion names a suspected regression and its evidence, in one sentence.
-func (g Group) Suspicion() string {
-	return fmt.Sprintf("%s may be a regression: %s", g.Name, g.Comparison.Evidence)
+// saveComparison adds an entry to the state.
+func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
+	c, b := h.planner.comparison, h.baseline
+
+	runs := map[string][]runObservation{}
+	for _, id := range []string{b.ID, b.CurrentID, s.GoodID} {
+		runs[id] = s.Runs[id]
+	}
+	if id := b.CurrentID; e.Observed != nil {
+		if e.Round.OnBaseline {
+			id = b.ID
+		}
+		runs[id] = append(runs[id][max(0, len(runs[id])+1-recordedRunsMax):], *e.Observed)
+	}
+	maps.DeleteFunc(runs, func(id string, all []runObservation) bool { return id == "" || all == nil })
+	s.Runs = runs
+
+	var open []suspect
+	for _, f := range c.suspects {
+		if listed := c.groupFor(f).Comparison; f.carriesOverToNextHunt() && listed.Answer != "" && listed.SameAs == "" {
+			open = append(open, *f)
+		}
+	}
+	s.Open = map[string][]suspect{LastGood: s.Open[LastGood]}
+	s.Open[c.stateKey] = open
+
+	if e.End {
+		h.advanceLastGoodCommit(s)
+	}
 }

@@ -1,15 +1,70 @@
-// Package hunt aggregates the results of a randomized search over seeds (fuzzing), which may run on
-// many machines.
+// Package hunt searches for bugs on real nodes: "cartwheel hunt --target".
 //
-// A [Plan] splits its seeds into consecutive ranges. Given the plan and a number, a machine can run
-// that [Part] with [RunPart], without coordination. A part keeps no list of seeds, only a [Tally]
-// and a [Group] for each kind of failure. Its count of seeds is also the point at which to resume.
-// [Merge] adds up the parts in a folder, and reports those that do not match.
+// A hunt is a log of runs. [Hunt.RunPart] asks what the store supports, and then repeats three
+// steps until no source has a run left (loop.go):
 //
-// On real nodes a failure may be impossible to reproduce, so no result must get lost. Each run is
-// therefore appended to a [Log] as soon as it has been checked, and the part is derived from that
-// log.
+//  1. The planner asks its sources, in order, for the next round (sources.go). A round is a test
+//     together with the reason for running it (round.go).
+//  2. The round runs on a new cluster, or on the cluster of an earlier round (run.go, clusters.go).
+//     The budget ends its load (budget.go), and the deadline stops it (deadline.go).
+//  3. The run is judged (judge.go), and its entry is appended to the log (log.go). Only then are
+//     its failures printed, so a kill cannot lose them.
 //
-// The package does not know what a seed does, and schedules nothing. Its values are not safe for
-// concurrent use. A [Claim] keeps two processes from running the same part in the same folder.
+// Everything else is derived from the entries: the result (package result), what the planner knows
+// ([planner.applyEntry]), and the state for the next night (state.go). To resume, a hunt reads its
+// log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
+// own.
+//
+// Further clusters run beside those rounds. Up to two go through the episodes (episodes.go). An
+// extra cluster helps to try every kind of fault, and then gets the untried crash points, and
+// rounds of rapid faults (rapid.go).
+//
+// With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
+// degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the
+// comparison has an answer (comparison.go, evidence.go, decision.go).
+//
+// # Known failures
+//
+// A known failure can hide a second bug with the same symptom. For example, a store loses writes in
+// a power loss, which its list of known failures accepts as "lost-write under power". A new bug
+// also loses them after a kill:
+//
+//	seed 0, control run without faults: valid
+//	seed 0, under kill,pause,power: lost-write under power, known
+//	seed 1, under kill,pause: lost-write under kill, new
+//
+// Seed 0 may have shown both bugs, but a power loss came before each lost write, so the list
+// matches. Every second draw therefore leaves out the faults of some failure, as seed 1 does.
+//
+// # Clusters and time
+//
+// Runs share a cluster, each on its own keys, so that the store's logs and tables age. Most
+// patterns use the full cluster, because only there can a fallback node take the place of an owner.
+//
+// A bug in crash recovery needs a fault at the right instant, so what counts is the number of
+// faults. Other bugs need a heavy load or a fault that the store detects, and frequent restarts
+// would reset the store's timers. A hunt therefore has both rapid faults and long ones, in separate
+// runs.
+//
+// The budget ends the load of a run, but never stops the run itself, because the runs that take
+// longest are those in which the store is stuck.
+//
+// # The comparison with a baseline
+//
+// A failure is a regression if the baseline fails less than half as often in replays, and the
+// difference is significant by Fisher's exact test. The run that found the failure is no evidence,
+// because it was selected for failing. A replay that passed counts only if it could have failed:
+// the same check came to a decision, its faults were verified, and it had enough successful writes.
+//
+// simulation_test.go measures how often these rules are wrong, and docs/reference/EVIDENCE.md has
+// the results. A new rule must improve those simulated hunts, or come with a test of a real case.
+//
+// # Extending the search
+//
+// To add a [roundSource], write a method of the planner in a file of its own, give its rounds a
+// [roundPurpose], and insert it into a list in sources.go. A source keeps no state. It reads the
+// log to see what it has done; if it needs a further fact about runs, add a field to [logEntry].
+//
+// A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
+// each choice is made is in weights.go, and testdata/choices.txt shows the effect.
 package hunt

@@ -1,106 +1,304 @@
 package hunt
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"iter"
-	"maps"
+	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"cartwheel/harness/finding/story"
-	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/seeds"
+	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/search/hunt/result"
+	"cartwheel/harness/verdict"
+	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/interrupt"
+	"cartwheel/nemesis/schedule"
 )
 
-// Workers run seeds as [seeds.Run] does: they pass one outcome at a time to done, in any order, and
-// start no more seeds once it has returned false.
-type Workers func(ctx context.Context, order iter.Seq[uint64], done func(seeds.Outcome) bool) error
+// An attempt is the run of a round.
+type attempt struct {
+	round       round
+	pool        *clusterPool // of its cluster
+	observer    *historyObserver
+	control     *interrupt.Control
+	ended       chan struct{} // closed after the run has been judged
+	endLoadAt   time.Time
+	silentUntil time.Time // see [Hunt.reportWait]
 
-// Options say how a part is run. All are required.
-type Options struct {
-	Run       Workers // runs seeds; each outcome's data is a [Finding]
-	Shrink    Workers // shrinks seeds; each outcome's data is a [Smallest]
-	Repeat    func(seed uint64) string
-	Save      func(Part) error
-	Progressf func(format string, args ...any) // prints a line of progress
+	earlierSeeds          []uint64      // that its cluster had run
+	earlierKinds          []string      // of the faults that its cluster had
+	clusterName           string        // see [pooledCluster.name]
+	ranBesideOtherCluster bool          // another cluster of the hunt was running beside it
+	provisionalEntries    []int         // the indices of its provisional entries
+	failedAfter           time.Duration // the hunt's time at its first violation, if it announced one
+
+	harness.Result
+	measurements   []failure.Measurement // only in a hunt with a baseline
+	err            error
+	took           time.Duration
+	interrupted    bool // the hunt has stopped the run
+	missedDeadline bool // the deadline was the reason for that
+	cutOff         bool // see [attempt.saysNothing]
+	lacksFunction  bool // see [Hunt.recordFunctionSupport]
+	leaderless     bool // the store has turned out to have no leader
+	isPresumed     bool // only doubtful answers make the result invalid
+	judged         bool
+	endedAtHang    atomic.Bool // see round.EndsAtHang
 }
 
-// RunPart runs or resumes a part until it is done or ctx ends. It first runs the seeds, then
-// shrinks the sampled failures. It saves the part periodically and at the end.
-func RunPart(ctx context.Context, p *Part, o Options) error {
-	if err := p.searchCampaign(o).Run(ctx); err != nil {
-		return err
-	}
+// stop stops a run whose remainder cannot change the result of the hunt.
+func (a *attempt) stop() { a.control.Stop(errEnough) }
 
-	open := p.Unshrunk()
-	if len(open) == 0 {
-		return nil
-	}
-
-	o.Progressf("  shrinking %d of the failures", len(open))
-	err := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
-		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
-		Tally: func(out seeds.Outcome) bool {
-			open[out.Seed].Smallest = decodeShrinkReport(out)
-			p.Took += out.Took
-			o.Progressf("  seed %d: %s", out.Seed, open[out.Seed].Shape)
-			return true
-		},
-		Save: func() error { return o.Save(*p) },
-	}.Run(ctx)
-	if p.Plan.Target == "" {
-		return err
-	}
-
-	p.renameShrunkGroups()
-	return errors.Join(err, o.Save(*p))
+// example returns how the result of the hunt refers to the run.
+func (a *attempt) example() result.Example {
+	return result.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
 }
 
-// searchCampaign returns the campaign over the seeds that are left.
-func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome] {
-	_, count := p.Plan.Share(p.Number)
-	next, began := p.nextSeed(), time.Now().Add(-p.Took)
+// wasStoppedAsUnneeded reports whether the hunt has stopped the run for another reason than time.
+func (a *attempt) wasStoppedAsUnneeded() bool { return a.interrupted && !a.missedDeadline }
 
-	// Simulated seeds are counted in order, so that the result does not depend on the workers.
-	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
-	// real nodes is counted at once, because its failure may not recur if an interruption loses the
-	// buffered outcome.
-	early := map[uint64]seeds.Outcome{}
-	add := func(out seeds.Outcome) {
-		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
-			o.Progressf("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
+// wasShortened reports whether the run has not had its whole load and its whole check.
+func (a *attempt) wasShortened() bool {
+	return a.interrupted || doubt.Has(a.Result, doubt.LoadEndedEarly)
+}
+
+// saysNothing reports whether the hunt alone is to blame that the run has no verdict: it has not
+// needed the run, or has left the load too short for some check. A doubt about the store always
+// counts.
+func (a *attempt) saysNothing() bool {
+	switch {
+	case a.Verdict != harness.Unknown, a.Thin, doubt.Has(a.Result, doubt.NotCleanedUp):
+		return false
+	case a.wasStoppedAsUnneeded():
+		return !a.observer.memberChangeStuck.Load()
+	}
+	return a.wasShortened() && len(doubt.Of(a.Result).Except(doubt.Coverage, doubt.Setup)) == 0
+}
+
+// hadInfrastructureError reports whether the harness or the cluster has failed.
+func (a *attempt) hadInfrastructureError() bool {
+	return a.err != nil && !a.interrupted && !isConfigRefusal(a.err)
+}
+
+// startRound starts the goroutine of a round, on a cluster of a pool.
+func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
+	p := h.planner
+	if p.needsSeedForVerdict() && r.countsAsSeedRun() && !r.isSideRound() && r.Answers == 0 && p.completedSeeds() == 0 {
+		h.warnOfOverrun(r)
+	}
+	if r.UsesOvertime && p.timeLeft() < r.Time {
+		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
+			"replays go on for at most %v (--overtime)", p.overtime))
+	}
+	if (p.endsWithBudget(r) || r.Limit == "") && !r.isEpisode() {
+		r.FaultsUntil = p.faultDeadline(r)
+	}
+
+	a := &attempt{
+		round: r, pool: pool, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax),
+	}
+	c, surplus := pool.acquire(r, a.observer)
+	c.Points = map[string]int{}
+	addCounts(c.Points, p.earlier.Points)
+	addCounts(c.Points, p.part.Tally.Points.Calls)
+
+	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
+	for _, other := range h.running {
+		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
+	}
+
+	// A failure that needs no fault must get its name from the control run.
+	controls := filter(h.running, func(other *attempt) bool { return other.round.isControl() })
+	h.running, a.ended = append(h.running, a), make(chan struct{})
+	running, control := interrupt.ForRun(ctx)
+	a.control, a.endLoadAt = control, time.Now().Add(p.timeLimit(r))
+	h.workers.Go(func() {
+		defer a.stop()
+		h.runAttempt(running, a, c, surplus)
+		for _, earlier := range controls {
+			<-earlier.ended
 		}
-		p.markCounted(out.Seed, next)
-		next = p.nextSeed()
+
+		h.callInLoop(func() { h.finishAttempt(ctx, a) }) // first, because stopping nodes takes a while
+		close(a.ended)
+		var err error
+		keep := c.isReusableAfter(r, a.Result)
+		if !keep {
+			err = c.Stop(running)
+		}
+		h.callInLoop(func() {
+			h.handleCleanUpError(errors.Join(a.err, err))
+			pool.release(c, keep)
+			h.running = filter(h.running, func(other *attempt) bool { return other != a })
+		})
+	})
+}
+
+// runAttempt runs an attempt on a cluster, once the surplus clusters have stopped.
+func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, surplus []*pooledCluster) {
+	began, r := time.Now(), a.round
+	var t engine.Test
+	var err error
+	h.callInLoop(func() { t, err = h.prepareTest(r) })
+	if err = errors.Join(err, stopClusters(ctx, surplus)); err != nil {
+		a.Result, a.err = engine.NotStartedResult(err)
+		return
 	}
 
-	c := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: UncountedSeeds(*p),
-		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Run),
-		Tally: func(out seeds.Outcome) bool {
-			if p.Plan.Target != "" {
-				add(out)
-			} else {
-				early[out.Seed] = out
-			}
-			for out, ok := early[next]; ok; out, ok = early[next] {
-				delete(early, next)
-				add(out)
-			}
-			if p.Plan.Target == "" && p.Plan.Budget > 0 {
-				p.Took = time.Since(began) // the budget is not for the sum of the workers' times
-			}
-			return !p.isSearchBudgetSpent()
-		},
-		Save: func() error { return o.Save(*p) },
-		Progress: func() {
-			o.Progressf("  %d of %s, %d failed", p.Tally.Seeds, story.Count(count, "seed", "seeds"), p.Tally.Failures)
-		},
+	a.Result, err = launch.Run(ctx, launch.Job{Test: t, Env: h.newRunEnv(a, c)})
+	presumed := verdict.Presume(a.Result)
+	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
+	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.StartsNodes))
+	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
+	a.missedDeadline = isPastDeadline(ctx)
+	a.cutOff = a.saysNothing()
+
+	if h.baseline != nil {
+		a.clusterName = c.name
+		a.measurements, err = a.measureDegradations()
+		a.err = errors.Join(a.err, err)
 	}
-	if p.RemainingSeeds() == 0 {
-		c.Tests = campaign.Range(next, 0)
+}
+
+// newRunEnv returns what the run of an attempt has besides its test.
+func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
+	r := a.round
+	env := h.Job.Env
+	env.Results, env.Series, env.NoLoad = filepath.Join(h.Folder, runsFolder), &c.Series, r.Purpose == forStuckChange
+	env.AlwaysReport = failure.IsDegradation(r.About) && !r.OnBaseline
+	env.Hooks = launch.Hooks{
+		Journal:  a.observer,
+		Note:     a.observer.noteSetupStep,
+		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
+		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	}
-	return c
+
+	mayBeAboutProbe := r.Purpose == forComparison && len(r.Faults) == 0
+	if !mayBeAboutProbe {
+		env.ProbeCache = &h.probeCache
+	}
+	if r.isPartOfSearch() {
+		env.CrashPoints = h.crashPoints
+	}
+	if r.Purpose == forControl {
+		env.OnLeaderless = func() { a.leaderless = true }
+	}
+	return env
+}
+
+// prepareTest returns the test of a round's run. If the round has a schedule, it writes that to a
+// file.
+func (h *Hunt) prepareTest(r round) (engine.Test, error) {
+	t := withChoices(h.Job.Test, r.Test)
+	t.Settings = slices.Concat(r.Settings, h.Job.Settings)
+	t.Workload = cmp.Or(h.secretWorkloadCommands[t.Workload], t.Workload)
+	if len(r.Faults) > 0 {
+		t.Schedule = filepath.Join(h.Folder, fmt.Sprintf("faults-%s.json", r.testID()))
+		data, err := schedule.Encode(r.Faults)
+		// Another replay of the same test may be reading the file.
+		if written, _ := os.ReadFile(t.Schedule); err == nil && !bytes.Equal(written, data) {
+			err = os.WriteFile(t.Schedule, data, 0o644)
+		}
+		if err != nil {
+			return t, err
+		}
+	}
+
+	if r.OnBaseline {
+		t = h.baseline.Apply(t)
+	}
+	return t, nil
+}
+
+// onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
+func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
+	h.reportWait(a, p)
+
+	if p.Phase == harness.Load && p.Elapsed >= shortestLoad && time.Now().After(a.endLoadAt) {
+		a.control.EndLoad(errBudget)
+	}
+	if p.Waits >= overlapWaitMin {
+		a.observer.waiting.Store(true)
+	}
+	if a.observer.memberChangeStuck.Load() ||
+		a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
+		a.stop()
+	}
+	if a.round.EndsAtHang && a.observer.failsLateInFinalReads() {
+		a.endedAtHang.Store(true)
+		a.stop()
+	}
+	if p.Violation == nil {
+		return
+	}
+	h.callInLoop(func() { h.announceViolation(a, p) })
+
+	// The bug often keeps a membership change from ending, too. But with a list of known failures,
+	// the rest of the run could show that the violation is one of them.
+	if len(h.known.Failures) > 0 {
+		return
+	}
+
+	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
+	if h.FailFast && h.baseline == nil {
+		a.control.EndLoad(errEnough)
+	}
+}
+
+// finishAttempt judges, records and prints a run. A new failure always counts, even if the hunt was
+// interrupted or has met an error since.
+func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
+	a.judged = true
+	if a.Dir == "" && a.hadInfrastructureError() && !a.round.OnBaseline { // as when the engine is gone
+		h.abort(a.err)
+	}
+	if errors.Is(a.err, harness.ErrValueSize) && h.Job.ValueSize != "" && !a.round.OnBaseline {
+		h.abort(a.err) // every other run would have values of that size too
+	}
+
+	p, before := h.planner, slices.Clone(h.log.Part.Groups)
+	e, message := h.evaluateAttempt(a)
+	if interruption(ctx) != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
+		if len(a.provisionalEntries)+len(p.waitEntries(a.round)) == 0 {
+			_ = removeRunFolder(a.Dir) // a folder that stays does no harm
+		}
+		return
+	}
+
+	h.appendEntry(e)
+	h.printRun(a, e, before)
+	if message != "" {
+		h.Progressf("  %s", message)
+	}
+	if !e.mustKeepRunFolder() {
+		_ = removeRunFolder(a.Dir) // as above
+	}
+
+	for _, other := range h.running {
+		isNeedless := other.round.Purpose == forComparison && !other.judged && !p.comparison.needsReplay(other.round)
+		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
+			other.stop()
+		}
+	}
+	if e.Summary.Known || a.interrupted {
+		h.stopAfterRepeatedAborts(nil)
+	} else if !e.Extra && e.Repeat == nil {
+		h.stopAfterRepeatedAborts(a.err)
+	}
+}
+
+// mustKeepRunFolder reports whether the result of the hunt refers to the folder of the entry's run.
+func (e *logEntry) mustKeepRunFolder() bool {
+	f := e.Summary
+	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
+		!f.EndedEarly && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)
 }

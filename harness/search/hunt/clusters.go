@@ -1,0 +1,268 @@
+package hunt
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/search/repro"
+	"cartwheel/harness/verdict/failure"
+)
+
+const (
+	// A cluster is replaced after so many rounds or bytes of values, before its logs get long or
+	// its disks fill.
+	roundsPerClusterMax = 50
+	clusterBytes        = 400 << 20
+	// controlBytesMax is the same for a control run, whose values would slow every later restart and
+	// test nothing more.
+	controlBytesMax = 16 << 20
+	// stuckAfter is how much longer than its load a round may take until it no longer counts as
+	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
+	// unless the machine is busy.
+	stuckAfter = 90 * time.Second
+	// overlapWaitMin is the shortest wait of a round for which another begins on a busy machine.
+	overlapWaitMin = 8 * time.Second
+)
+
+// A pooledCluster is the nodes of consecutive rounds.
+type pooledCluster struct {
+	launch.Series
+	name           string // that of its first run; empty for nodes that the hunt cannot replace
+	shape          clusterShape
+	seeds          []uint64    // of its rounds so far
+	runs           []repro.Run // the same, for replays
+	pastFaultKinds []string    // of the faults that its nodes have had
+	bytes          int
+	stuckAt        time.Time        // when the running round counts as stuck
+	observer       *historyObserver // of the running round
+}
+
+// A clusterShape is what all rounds on one cluster have in common.
+type clusterShape struct {
+	nodes                 int
+	settings, upgradeFrom string
+	forSearch, onBaseline bool
+	onlyFaults            string // the kinds for which it is prepared; empty: all kinds
+}
+
+func (r round) clusterShape() clusterShape {
+	shape := clusterShape{
+		nodes: r.Nodes, settings: fmt.Sprint(r.Settings), upgradeFrom: r.UpgradeFrom,
+		forSearch: r.isPartOfSearch(), onBaseline: r.OnBaseline,
+	}
+	if r.IsNarrow {
+		shape.onlyFaults = r.Nemesis
+	}
+	return shape
+}
+
+// canRun reports whether a round may run on an idle cluster. The failure of a control run or a
+// replay must not be the effect of other faults than its own.
+func (c *pooledCluster) canRun(r round) bool {
+	if c.shape != r.clusterShape() || r.NeedsNewCluster || r.Purpose == forStuckChange {
+		return false
+	}
+	return r.countsAsSeedRun() || containsAll(failure.FaultKinds(r.Faults), c.pastFaultKinds)
+}
+
+// clusterPool keeps track of the clusters of a hunt, and decides how many may run.
+type clusterPool struct {
+	offer             launch.Offer
+	fixedClusterCount int // fixed number of clusters; 0: as many as the machine has room for
+
+	capacity            clusterCountLimiter
+	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
+	idle, busy          []*pooledCluster
+	hasBeenUsed         bool
+	externalFaultKinds  []string // of the faults of nodes that the hunt cannot replace
+}
+
+// limit returns how many clusters may be in use.
+func (all *clusterPool) limit() int {
+	if all.fixedClusterCount > 0 {
+		return all.fixedClusterCount
+	}
+
+	all.capacity.measure()
+	return 1 + all.capacity.extraClusters
+}
+
+// hasRoom reports whether another round may start beside those that are running. A round mostly
+// waits once its load has ended, so one such round does not count.
+func (all *clusterPool) hasRoom(running int) bool {
+	if !all.offer.StartsNodes {
+		return false
+	}
+
+	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].observer.waiting.Load()
+	if onlyWaits && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
+		return true
+	}
+	if all.concurrentRoundsMax > 0 && running >= all.concurrentRoundsMax {
+		return false
+	}
+
+	waits := func(c *pooledCluster) bool {
+		return c.observer.loadEnded.Load() || time.Now().After(c.stuckAt)
+	}
+	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.answered.Load() }) {
+		all.capacity.starting = true
+	}
+
+	limit := all.limit()
+	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 &&
+		all.capacity.hasIdleShare(idleShareToOverlap) {
+		running--
+	}
+	return running < limit
+}
+
+// isLightReplay reports whether the round is a replay that may leave room on the machine for another.
+func (r round) isLightReplay() bool {
+	return r.Purpose == forComparison && !r.isHeavy()
+}
+
+// replaysAtOnce returns how many light replays may run at a time. Replays that mostly wait for faults
+// can run in pairs even on a small machine. Those that wait for processors would only slow each other.
+func (all *clusterPool) replaysAtOnce() int {
+	if !all.offer.StartsNodes {
+		return 1
+	}
+
+	limit := all.limit()
+	if all.fixedClusterCount == 0 && all.capacity.hasIdleShare(idleShareToOverlap) {
+		return max(limit, 2)
+	}
+	return limit
+}
+
+// acquire returns the oldest cluster that suits a round, or one that has not been started. The
+// caller must stop the surplus clusters, which are idle and no longer needed.
+func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluster, surplus []*pooledCluster) {
+	c = &pooledCluster{shape: r.clusterShape()}
+	for _, f := range all.offer.Faults {
+		if r.IsNarrow && !engine.ListsFaultKind(r.Nemesis, f.Kind) {
+			continue
+		}
+
+		c.Nemeses = append(c.Nemeses, f.Kind)
+		if len(f.Names) > 0 {
+			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))
+		}
+	}
+
+	c.pastFaultKinds = slices.Clone(all.externalFaultKinds)
+	slices.SortStableFunc(all.idle, func(a, b *pooledCluster) int { return len(b.seeds) - len(a.seeds) })
+	suits := func(idle *pooledCluster) bool { return idle.canRun(r) }
+	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
+		c = all.idle[i]
+		all.idle = slices.Delete(all.idle, i, i+1)
+	}
+
+	c.observer, c.stuckAt = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
+	all.busy, all.hasBeenUsed = append(all.busy, c), true
+	return c, all.removeSurplus(r)
+}
+
+// removeSurplus removes the idle clusters that are not worth keeping once a round has begun, and
+// returns them. A replay keeps only a cluster for the other build's replays.
+func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
+	room := max(0, all.limit()-len(all.busy))
+	if r.Purpose == forComparison && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
+		room = 1
+	} else if all.offer.SmallestCluster > 0 && r.isPartOfSearch() { // the two sizes take turns
+		room++
+	}
+
+	var kept []*pooledCluster
+	for _, c := range all.idle {
+		isUseful := c.shape.forSearch
+		if r.Purpose == forComparison {
+			isUseful = !c.shape.forSearch && c.shape.onBaseline != r.OnBaseline
+		}
+
+		if isUseful && len(kept) < room {
+			kept = append(kept, c)
+		} else {
+			surplus = append(surplus, c)
+		}
+	}
+	all.idle = kept
+	return surplus
+}
+
+// recordRun adds a run to the cluster's past, while the run's folder still exists. If the run has
+// failed on nodes that a replay can start again, recordRun saves that past in its folder.
+func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
+	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
+	c.pastFaultKinds = failure.Union(c.pastFaultKinds, failure.BegunFaultKinds(res))
+	if own {
+		setDefault(&c.name, relativeRunPath(res.Dir))
+	}
+
+	if !r.isPartOfSearch() { // a replay stands for itself
+		return nil
+	}
+	if res.Verdict == harness.Invalid && own {
+		return repro.SaveEarlierRuns(res.Dir, c.runs)
+	}
+	if run, readErr := repro.RunOf(res); readErr == nil {
+		c.runs = append(c.runs, run)
+	}
+	return nil
+}
+
+// isReusableAfter reports whether nothing of a run can affect a later run on the same cluster.
+func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
+	passed := res.Verdict == harness.Valid || res.Thin
+	isHealthy := res.Trouble == "" && res.Stats.OK > 0 && c.observer.allNodesServe()
+
+	switch r.Purpose {
+	case forControl: // it is too short for some checks, which says nothing against its nodes
+		passed = passed || res.Verdict == harness.Unknown && isHealthy
+	case forComparison: // the next replay has new keys, but the same schedule with the same members
+		passed = (passed || res.Verdict == harness.Invalid && len(res.Doubts) == 0) &&
+			isHealthy && !nodesFailed(res) && !r.MayHaveEffect(harness.ChangesMembers)
+	case forStuckChange, forTrialStart:
+		return false
+	}
+
+	// An episode restarts the nodes whose disks have failed, and then reads all that they have.
+	lasting := lastingEffects
+	if r.Purpose == forEpisode {
+		lasting &^= harness.ImpairsDisk
+	}
+
+	isLasting := func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) || f.Fault.Diskless }
+	slowsRestarts := r.Purpose == forControl && res.Stats.OK*r.valueBytes() > controlBytesMax
+	return passed && !slices.ContainsFunc(res.Faults, isLasting) && !slowsRestarts && c.Reusable() &&
+		r.UpgradeFrom == "" && len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
+}
+
+// release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
+func (all *clusterPool) release(c *pooledCluster, keep bool) {
+	if !all.offer.StartsNodes {
+		all.externalFaultKinds = c.pastFaultKinds
+	}
+	if c.observer.overloaded.Load() && all.fixedClusterCount == 0 { // that can keep an outage from counting
+		all.concurrentRoundsMax = max(1, len(all.busy)-1)
+	}
+	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
+	if keep {
+		all.idle = append(all.idle, c)
+	}
+}
+
+func stopClusters(ctx context.Context, all []*pooledCluster) (err error) {
+	for _, c := range all {
+		err = errors.Join(err, c.Stop(ctx))
+	}
+	return err
+}

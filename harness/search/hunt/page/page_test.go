@@ -1,0 +1,149 @@
+package page
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/search/hunt/result"
+)
+
+func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
+	const text = "<script>"
+	seed := result.Example{Seed: 4711, Repeat: text}
+	sample := result.Sample{Example: seed, Smallest: result.Smallest{Shape: text, Size: text}}
+	r := result.Result{
+		Plan: result.Plan{Seeds: 2e6, Parts: 2, Flags: []string{text}}, Build: text,
+		Verdict: harness.Invalid, Tally: result.Tally{Seeds: 1e6, Failures: 3},
+		Problems: []string{"missing part numbers: 1", text},
+		Groups: []result.Group{{
+			Kind:  result.Kind{End: text, Checker: text, What: text},
+			Count: 3, First: seed, Problem: text, Samples: []result.Sample{sample},
+		}},
+	}
+
+	dir := t.TempDir()
+	if err := WritePage(dir, r); err != nil {
+		t.Fatal(err)
+	}
+
+	page, err := os.ReadFile(filepath.Join(dir, PageFile))
+	if err != nil || strings.Contains(string(page), text) {
+		t.Fatalf("got %v and\n%s\nwant a page without %q", err, page, text)
+	}
+
+	for _, want := range []string{
+		"INVALID", "1000000 of 2000000 seeds", "3 seeds (0.00030%)", "missing part numbers: 1",
+		"1 of 1 shrunk, first seed 4711",
+	} {
+		if !strings.Contains(string(page), want) || !strings.Contains(Text(r), want) {
+			t.Errorf("the page or this text lacks %q:\n%s", want, Text(r))
+		}
+	}
+}
+
+func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
+	r := result.Result{
+		Verdict: harness.Invalid, Tally: result.Tally{Seeds: 2, Failures: 1, Known: 1}, Folder: "out",
+		Plan: result.Plan{
+			Target: "db", Known: map[string]string{"a under power": "<script>"},
+			Earlier: map[string]result.Seen{"b under kill": {Last: "2026-01-02"}},
+		},
+	}
+
+	for _, name := range []string{"a under power", "a under kill"} {
+		r.Groups = append(r.Groups,
+			result.Group{Kind: result.Kind{Name: name}, Count: 1, First: result.Example{Run: "runs/1"}})
+	}
+
+	var xml, summary strings.Builder
+	dir := t.TempDir()
+	if err := errors.Join(WritePage(dir, r), WriteJUnit(&xml, r), WriteMarkdown(&summary, r)); err != nil {
+		t.Fatal(err)
+	}
+
+	page, _ := os.ReadFile(filepath.Join(dir, PageFile))
+	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
+		t.Errorf("want an escaped page and 2 JUnit failures, got %s\n%s", page, &xml)
+	}
+
+	for _, text := range []string{
+		strings.ReplaceAll(string(page), "</span>", ":"), xml.String(), summary.String(),
+	} {
+		for _, want := range []string{
+			"INVALID: a under kill is new", "db, 2 runs", "new: a under kill", "known: a under power",
+			"not seen since 2026-01-02: b under kill", "cartwheel replay out/runs/1", "- failure: ",
+			"No run had a verified fault of the kind kill",
+		} {
+			if !strings.Contains(text, want) || strings.Contains(text, "confidence") {
+				t.Errorf("want %q and no confidence interval in\n%s", want, text)
+			}
+		}
+	}
+}
+
+func TestHuntSaysWhatItLeftOut(t *testing.T) {
+	var r result.Result
+	r.Plan.Target, r.Plan.Unavailable = "db", []string{"workload cart", "fault clock", "fault disk"}
+	r.Plan.Offered, r.Tally.Limits = []string{"fault kill"}, []string{"1 MB"}
+	r.Tally.Leads = []result.Lead{{Text: "n1 was slow", Outcome: "seed 7 was valid"}}
+	expectInOrder(t, r, "not tried: fault kill", "not possible here: workload cart and faults clock, disk",
+		"limit: 1 MB", "followed up: n1 was slow; result: seed 7 was valid")
+}
+
+func TestValidHuntNamesItsOpenLeads(t *testing.T) {
+	r := result.Result{Verdict: harness.Valid}
+	r.Plan.Target, r.Tally.Seeds, r.Tally.Valid = "db", 2, 2
+	r.Tally.Limits = []string{"a", "b", "c", "d", "e"}
+	r.Tally.Leads = []result.Lead{{Name: "slow", Text: "n1 was slow"}, {Name: "lost", Text: "n2 lost a write"}}
+
+	r.Tally.Followed = []string{"slow"}
+	expectInOrder(t, r, "no failure was found in 2 runs; 1 lead is still open", "open lead of seed 0: n2 lost a write")
+
+	r.Tally.Followed = []string{"slow", "lost"}
+	expectNowhere(t, r, "still open")
+}
+
+func TestHuntWithoutRunsOfTheSearchDoesNotCountOperations(t *testing.T) {
+	var r result.Result
+	r.Plan.Target = "db"
+	expectInOrder(t, r, "finished no run of the search")
+	expectNowhere(t, r, "0 successful operations")
+
+	r.Tally.Seeds = 1
+	expectInOrder(t, r, "tried 0 successful operations")
+}
+
+func TestNewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
+	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
+		p := huntPage{result.Result{Plan: result.Plan{Image: "a", EarlierImage: earlier}}}
+		got := strings.Join(p.newNamedFailure(result.Group{Kind: result.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("after %q: got %q, want %q", earlier, got, want)
+		}
+	}
+}
+
+func TestKnownFailureSaysIfItHadNoControl(t *testing.T) {
+	for seeds, notes := range map[int]int{1: 1, 2: 0} {
+		p := huntPage{result.Result{
+			Plan: result.Plan{
+				Offered: []string{"fault kill", "fault pause"}, Known: map[string]string{"a under kill": "r"},
+			},
+			Tally: result.Tally{Seeds: seeds, Tried: map[string]result.Row{"fault kill": {Runs: 1}}},
+		}}
+		if got := p.newNamedFailure(
+			result.Group{Kind: result.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
+			t.Errorf("after %d runs: got %q; want %d notes", seeds, got, notes)
+		}
+	}
+}
+
+func TestHuntWarnsFirstIfBothBuildsRunTheSamePrograms(t *testing.T) {
+	r := huntOf("abc")
+	r.Verdict, r.Plan.Baseline.SamePrograms = harness.Valid, true
+	expectInOrder(t, r, "NO REGRESSION", "both builds run the same programs", "The baseline is")
+}
