@@ -1,15 +1,11 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
-	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
@@ -109,14 +105,12 @@ func countAnomaliesByKind(res harness.Result) map[string]int {
 // outcomes.
 var outsideAndInsideFaults = []string{"outside", "inside"}
 
-// countOutcomes counts how the operations of runs ended, outside or inside faults.
-func countOutcomes(where string, runs ...harness.Result) (c outcomeCounts) {
-	for _, res := range runs {
-		for _, f := range res.Findings {
-			c.OK += int(f.Figures["ok/"+where])
-			c.Fail += int(f.Figures["fail/"+where])
-			c.Info += int(f.Figures["info/"+where])
-		}
+// countOutcomes counts how the operations of a run ended, outside or inside faults.
+func countOutcomes(where string, res harness.Result) (c outcomeCounts) {
+	for _, f := range res.Findings {
+		c.OK += int(f.Figures["ok/"+where])
+		c.Fail += int(f.Figures["fail/"+where])
+		c.Info += int(f.Figures["info/"+where])
 	}
 	return c
 }
@@ -130,72 +124,4 @@ func (c outcomeCounts) formatAckedShare() string {
 		return ""
 	}
 	return fmt.Sprintf("%s of %s, %s", GroupDigits(c.OK), GroupDigits(c.Total()), c.Percent())
-}
-
-// figureGroups are the groups of figures in the order in which they are shown.
-var figureGroups = []string{"settings", "result", "anomalies", "operations", "latency"}
-
-// A figureComparison is a figure of two runs. A value is empty where the run has no such figure.
-type figureComparison struct{ Group, Name, A, B string }
-
-// compareFigures joins the figures of two runs.
-func compareFigures(a, b harness.Result) (all []figureComparison) {
-	at := map[[2]string]int{}
-	for i, res := range []harness.Result{a, b} {
-		for _, f := range ComparableFigures(res) {
-			id := [2]string{f.Group, f.Name}
-			if _, ok := at[id]; !ok {
-				at[id] = len(all)
-				all = append(all, figureComparison{Group: f.Group, Name: f.Name})
-			}
-			if c := &all[at[id]]; i == 0 {
-				c.A = f.Value
-			} else {
-				c.B = f.Value
-			}
-		}
-	}
-
-	slices.SortStableFunc(all, func(x, y figureComparison) int {
-		return cmp.Compare(slices.Index(figureGroups, x.Group), slices.Index(figureGroups, y.Group))
-	})
-	return all
-}
-
-// WriteRunComparison prints two runs side by side: the settings in which they differ, and all
-// results. A line in which they differ begins with ≠.
-func WriteRunComparison(w io.Writer, a, b harness.Result) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", runTitle(a), runTitle(b)) // Flush reports errors
-	if a.Dir != "" && b.Dir != "" {
-		_, _ = fmt.Fprintf(t, "  report\t%s\t%s\n", filepath.Join(a.Dir, IndexFile), filepath.Join(b.Dir, IndexFile))
-	}
-
-	group := ""
-	same := 0
-	for _, c := range compareFigures(a, b) {
-		if c.Group == "settings" && c.A == c.B {
-			same++
-			continue
-		}
-		if c.Group != group {
-			group = c.Group
-			_, _ = fmt.Fprintf(t, "%s\t\t\n", group)
-		}
-		mark := " "
-		if c.A != c.B {
-			mark = "≠"
-		}
-		_, _ = fmt.Fprintf(t, "%s %s\t%s\t%s\n",
-			mark, c.Name, cmp.Or(plaintext.Truncate(c.A, 60), "–"), cmp.Or(plaintext.Truncate(c.B, 60), "–"))
-	}
-
-	if err := t.Flush(); err != nil {
-		return fmt.Errorf("print comparison: %w", err)
-	}
-	if _, err := fmt.Fprintf(w, "the same in both: %s\n",
-		FormatCount(same, "other setting", "other settings")); err != nil {
-		return fmt.Errorf("print comparison: %w", err)
-	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,29 +38,22 @@ func exampleResult(suite string, seed uint64, control bool) harness.Result {
 	return res
 }
 
-func TestTwoRunsAreComparedSideBySide(t *testing.T) {
-	var b strings.Builder
-	if err := WriteRunComparison(&b, exampleResult("cart", 7, false), exampleResult("cart-lww", 7, true)); err != nil {
-		t.Fatal(err)
-	}
-
-	got := strings.Join(strings.Fields(b.String()), " ")
-	for _, want := range []string{
-		"≠ workload cart cart-lww", "≠ verdict valid expected failure",
-		"≠ lost writes – " + GroupDigits(1234), "≠ divergent keys – 1",
-		"outside faults 90 of 100, 90.0% 90 of 100, 90.0%",
-		"inside faults 1 of 2, 50.0% 1 of 2, 50.0%",
-		"p50 1.00 ms 1.00 ms", "p99 1.00 s 1.00 s", "p99.9 60.00 s 60.00 s",
-		"the same in both: 6 other settings",
+func TestComparableFiguresHaveSettingsAndResults(t *testing.T) {
+	got := ComparableFigures(exampleResult("cart-lww", 7, true))
+	for _, want := range []Figure{
+		{"settings", "workload", "cart-lww"},
+		{"result", "verdict", "expected failure"},
+		{"anomalies", "lost writes", "1 234"},
+		{"anomalies", "divergent keys", "1"},
+		{"operations", "outside faults", "90 of 100, 90.0%"},
+		{"operations", "inside faults", "1 of 2, 50.0%"},
+		{"latency", "p50", "1.00 ms"},
+		{"latency", "p99", "1.00 s"},
+		{"latency", "p99.9", "60.00 s"},
 	} {
-		want = strings.Join(strings.Fields(want), " ")
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, b.String())
+		if !slices.Contains(got, want) {
+			t.Errorf("got %q, want %q among them", got, want)
 		}
-	}
-
-	if strings.Contains(got, "seed") {
-		t.Errorf("a setting that is equal in both runs is listed:\n%s", b.String())
 	}
 }
 

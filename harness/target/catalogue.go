@@ -65,7 +65,7 @@ func Named(name string) (Store, error) {
 
 	name, version := Split(name)
 	if name == harness.ReferenceStoreName {
-		return Store{}, fmt.Errorf(`only "cartwheel compare" builds %s:%s; here use --image`, name, version)
+		return Store{}, fmt.Errorf("%s:%s: the reference store takes no version; use --image", name, version)
 	}
 	if data, err := builtinFiles.ReadFile("builtin/" + name + ".yaml"); err == nil {
 		return parseTargetFile(name+".yaml", ".", version, data)

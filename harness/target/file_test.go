@@ -198,7 +198,7 @@ func TestStoresAreFoundByName(t *testing.T) {
 		"./none.yaml:2": "none.yaml: no such file",
 		"etcd:":         `there is no store "etcd:"`,
 		"garage:2.0":    "cannot choose its version",
-		"cartwheel:v1":  "here use --image",
+		"cartwheel:v1":  "use --image",
 	} {
 		if _, err := Named(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", name, err, want)

@@ -10,7 +10,7 @@ import (
 )
 
 // developerCommands serve only the development of cartwheel and of its reference store.
-var developerCommands = []string{"sim", "mutants", "anomaly", "paper", "images", "compare"}
+var developerCommands = []string{"sim", "mutants", "anomaly", "paper", "images"}
 
 // developerFlags are those that users of the other commands never type, besides the flags in
 // [option.ReferenceGroup].

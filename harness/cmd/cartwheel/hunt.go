@@ -100,7 +100,7 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 	}
 
 	f := c.Flags()
-	a.addSearchFlags(c, s, option.Sim|option.Hunt)
+	a.addSearchFlags(c, s, option.Searches)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
 	f.Lookup("workload").Usage = "what clients do; seeds alternate among them. For a third-party store: " +

@@ -50,7 +50,7 @@ func isSimulationOnlyFlag(g *pflag.Flag) bool {
 // isRealNodesOnlyFlag reports whether a hunt in simulation refuses a flag.
 func isRealNodesOnlyFlag(g *pflag.Flag) bool {
 	o, _ := option.Lookup(g.Name)
-	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodesOnlyFlags, g.Name)
+	return o.In&option.Searches == option.Hunt || slices.Contains(realNodesOnlyFlags, g.Name)
 }
 
 // wantsRealNodes reports whether the flags or the environment ask for a hunt on real nodes. Only
@@ -123,7 +123,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOpti
 // clearSimulationDefaults empties the flags that only have the default of a hunt in simulation.
 func clearSimulationDefaults(f *pflag.FlagSet) {
 	for _, o := range option.Table {
-		if o.In&(option.Sim|option.Hunt) == 0 || o.Name == "nemesis" {
+		if o.In&option.Searches == 0 || o.Name == "nemesis" {
 			continue
 		}
 		if flag := f.Lookup(o.Name); !flag.Changed && flag.Value.String() != o.Unset() {

@@ -106,7 +106,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 
 // readsStoredRun reports whether a command reads a stored run.
 func readsStoredRun(c *cobra.Command) bool {
-	return slices.Contains([]string{"check", "replay", "shrink", "export", "compare"}, c.Name())
+	return slices.Contains([]string{"check", "replay", "shrink", "export"}, c.Name())
 }
 
 // injectsFaults reports whether a command may have faults to heal.
@@ -174,7 +174,7 @@ or CI set, a terminal gets the same plain lines as a log.`,
 		a.linearizeChildCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
 		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
-		a.findingsCommand(), a.compareCommand(), a.doctorCommand(),
+		a.findingsCommand(), a.doctorCommand(),
 		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.inPodCommand())
 
 	addHelpFlags(root)

@@ -122,7 +122,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		{"test", "--target", "postgres", "--set", "user=postgres://app:Zq008,Zq009@db"},
 		{"test", "--client", "c", "--set", "dsn=Server=db;Password=Zq010,Zq011;Uid=app"},
 		{"client", "check", "c --password Zq012 'open", "--at", "n1=127.0.0.1:1"},
-		{"compare", "etcd --set password=Zq013", "etcd --client 'mysql -pZq014'"},
+		{"test", "--set", "password=Zq013", "--client", "mysql -pZq014 'open"},
 		{"doctor", "--target", "./shop.yaml", "--ssh", "n1=app:Zq015@127.0.0.1:1:"},
 	} {
 		try(exitUsage, args...)

@@ -39,7 +39,6 @@ func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 	}{
 		{[]string{"check", latest}, exitValid, verdictLine(out)},
 		{[]string{"check", "--workload", "cart", latest}, exitUsage, "the run is of register"},
-		{[]string{"compare", latest, latest}, exitValid, "outside faults"},
 		{[]string{"export", "--edn", latest}, exitValid, ":f :write"},
 		{[]string{"shrink", latest}, exitUsage, "no anomaly to keep"},
 		{[]string{"shrink", "--mutant", "M48", latest}, exitUsage, "only in the reference store"},

@@ -16,13 +16,12 @@ type CommandSet int
 
 // The commands.
 const (
-	Compare CommandSet = 1 << iota
-	Sim                // also a hunt in simulation, and the replay of a seed
-	Hunt               // on real nodes
+	Sim  CommandSet = 1 << iota // also a hunt in simulation, and the replay of a seed
+	Hunt                        // on real nodes
 	Doctor
 	ClientCheck
 
-	All = Compare | Sim | Hunt // all commands that run tests
+	Searches = Sim | Hunt
 )
 
 // An Option is a flag that describes a run.

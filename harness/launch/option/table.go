@@ -23,24 +23,24 @@ const (
 // Table lists all flags, in the order in which a command line prints them.
 var Table = []Option{
 	{
-		Name: "workload", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Name: "workload", Group: LoadGroup, AlwaysPrinted: true,
 		Field: func(t *engine.Test) any { return &t.Workload },
 		Usage: "what clients do (default register for third-party stores, cart for the " +
 			`reference store); "cartwheel test --help" lists them`,
 	},
 	{
-		Name: "nemesis", Group: LoadGroup, In: All, Default: "partition", AlwaysPrinted: true,
+		Name: "nemesis", Group: LoadGroup, In: Searches, Default: "partition", AlwaysPrinted: true,
 		Field: func(t *engine.Test) any { return &t.Nemesis },
 		Usage: "faults to inject, separated by commas: " + engine.NoNemesis + ", " +
 			strings.Join(engine.FaultKinds(), ", ") + ", a script such as ./fault.sh, or " + engine.AllNemeses,
 	},
 	{
-		Name: "time", Group: LoadGroup, In: All, Default: "30s", AlwaysPrinted: true, Positive: true,
+		Name: "time", Group: LoadGroup, In: Searches, Default: "30s", AlwaysPrinted: true, Positive: true,
 		Field: func(t *engine.Test) any { return &t.Time },
 		Usage: "how long clients run; without this flag it grows if --notice needs more",
 	},
 	{
-		Name: "seed", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Name: "seed", Group: LoadGroup, AlwaysPrinted: true,
 		Field: func(t *engine.Test) any { return &t.Seed },
 		Usage: "random seed for operations and faults; the same seed repeats them (default: a " +
 			"new one, printed first)",
@@ -52,29 +52,29 @@ var Table = []Option{
 			"a hunt also takes all, and then runs only episodes",
 	},
 	{
-		Name: "gaps", Group: LoadGroup, In: All, Default: schedule.GapsUniform,
+		Name: "gaps", Group: LoadGroup, In: Searches, Default: schedule.GapsUniform,
 		Field: func(t *engine.Test) any { return &t.Gaps },
 		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),
 	},
 	{
-		Name: "overlap", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "overlap", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Overlap },
 		Usage: "how kinds of fault overlap: random (the default); none, so that they take turns; or " +
 			"windows, which also aims faults at moving data",
 	},
 	{
-		Name: "fault-time", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "fault-time", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.FaultTime },
 		Usage: "mean length of a fault; 100ms restarts a killed node at once (default: a few " +
 			"seconds more than --notice)",
 	},
 	{
-		Name: "gap-time", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "gap-time", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.GapTime },
 		Usage: "mean time from the store's recovery to the next fault of a kind (default: 3s)",
 	},
 	{
-		Name: "unusual-keys", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "unusual-keys", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.UnusualKeys },
 		Usage: "give the store keys and values with punctuation, Unicode and the like, as far as " +
 			"it accepts them",
@@ -95,7 +95,7 @@ var Table = []Option{
 		Usage: "reuse the keys' prefix and the nodes' addresses of a run; its test.json has the value",
 	},
 	{
-		Name: "cluster", Group: StoreGroup, In: Compare, Default: "docker",
+		Name: "cluster", Group: StoreGroup, Default: "docker",
 		Field: func(t *engine.Test) any { return &t.Cluster },
 		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
 			"store can be simulated",
@@ -176,107 +176,107 @@ var Table = []Option{
 			" (default: the target's)",
 	},
 	{
-		Name: "availability", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "availability", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Availability },
 		Usage: "which nodes of a third-party store must serve under faults: majority, away=K, " +
 			"away=zone, live or none; a latency may follow, as in majority,p99.9=300ms " +
 			"(default: the target's)",
 	},
 	{
-		Name: "replica-repair", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "replica-repair", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.ReplicaRepair },
 		Usage: "how a third-party store repairs its replicas: automatic, never, or a hook or command " +
 			"that runs like --ready after the last fault (default: the target's, or automatic)",
 	},
 	{
-		Name: "durable-replicas", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "durable-replicas", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		NoOptDefault: "true",
 		Field:        func(t *engine.Test) any { return &t.DurableReplicas },
 		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +
 			"with get-local (default: the target's)",
 	},
 	{
-		Name: "atomic-conditions", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "atomic-conditions", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		NoOptDefault: "true",
 		Field:        func(t *engine.Test) any { return &t.AtomicConditions },
 		Usage: "at most one conditional write of a third-party store may succeed on each condition, " +
 			"under any model (default: the target's)",
 	},
 	{
-		Name: "zones", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "zones", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Zones },
 		Usage: "the racks or datacenters of a third-party store's nodes, in rotation: with a,b " +
 			"n1 and n3 are in a (default: the target's)",
 	},
 	{
-		Name: "startup", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "startup", Group: TimeoutsGroup, In: Searches, CommandLineOnly: true, Positive: true,
 		Field: func(t *engine.Test) any { return &t.TimeLimits.Startup },
 		Usage: "how long a node may take until it serves, at the start and after a restart " +
 			"(default: the store's, or 5m)",
 	},
 	{
-		Name: "timeout", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "timeout", Group: TimeoutsGroup, In: Searches, CommandLineOnly: true, Positive: true,
 		Field: func(t *engine.Test) any { return &t.TimeLimits.Timeout },
 		Usage: "how long a client waits for one operation (default: the store's, or 3s)",
 	},
 	{
-		Name: "notice", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "notice", Group: TimeoutsGroup, In: Searches, CommandLineOnly: true, Positive: true,
 		Field: func(t *engine.Test) any { return &t.TimeLimits.Notice },
 		Usage: "how long nodes take to detect that another one is gone; faults last longer " +
 			"(default: the store's)",
 	},
 	{
-		Name: "settle", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "settle", Group: TimeoutsGroup, In: Searches, CommandLineOnly: true, Positive: true,
 		Field: func(t *engine.Test) any { return &t.TimeLimits.Settle },
 		Usage: "deadline for the nodes to converge after the last fault (default: the store's, " +
 			"or 30s)",
 	},
 	{
-		Name: "tombstones", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "tombstones", Group: TimeoutsGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.TimeLimits.Tombstones },
 		Usage: "how long the store keeps tombstones; --workload delete lets keys rest longer",
 	},
 	{
-		Name: "ready", Group: TimeoutsGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "ready", Group: TimeoutsGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Ready },
 		Usage: "command that exits with 0 once a node serves; it runs in each node's container, " +
 			"with --nodes-at on this machine",
 	},
 	{
-		Name: "quiescent", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "quiescent", Group: TimeoutsGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Quiescent },
 		Usage: "command that exits with 0 once a node has no handoff or repair left; it runs " +
 			"like --ready",
 	},
 	{
-		Name: "nodes", Group: StoreGroup, In: All, Positive: true,
+		Name: "nodes", Group: StoreGroup, In: Searches, Positive: true,
 		Field: func(t *engine.Test) any { return &t.Nodes },
 		Usage: "number of nodes (default: 5, or as the target specifies)",
 	},
 	{
-		Name: "concurrency", Group: LoadGroup, In: All, Positive: true,
+		Name: "concurrency", Group: LoadGroup, In: Searches, Positive: true,
 		Field: func(t *engine.Test) any { return &t.Concurrency },
 		Usage: "number of concurrent clients (default: twice the nodes; at least 10 for " +
 			"transactions)",
 	},
 	{
-		Name: "rate", Group: LoadGroup, In: All,
+		Name: "rate", Group: LoadGroup, In: Searches,
 		Field: func(t *engine.Test) any { return &t.Rate },
 		Usage: "operations per second, of all clients together (default: the workload's)",
 	},
 	{
-		Name: harness.AdjustWrites, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: harness.AdjustWrites, Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Writes },
 		Usage: "percentage of a third-party store's operations that write (default 50)",
 	},
 	{
-		Name: harness.AdjustKeys, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: harness.AdjustKeys, Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Keys },
 		Usage: "keys of a third-party store that are in use at a time (default and minimum: one " +
 			"for five clients)",
 	},
 	{
-		Name: harness.AdjustValueSize, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: harness.AdjustValueSize, Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.ValueSize },
 		Usage: "size of the values in a third-party store, such as 64KB; reads verify their " +
 			"content (default: a few bytes)",
@@ -288,23 +288,23 @@ var Table = []Option{
 			`"cartwheel targets NAME" lists them`,
 	},
 	{
-		Name: "schedule", Group: LoadGroup, In: Compare | Sim,
+		Name: "schedule", Group: LoadGroup, In: Sim,
 		Field: func(t *engine.Test) any { return &t.Schedule },
 		Usage: "replay the faults in this file: the schedule.json of a run, which you may edit",
 	},
 	{
-		Name: "image", Group: StoreGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "image", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Image },
 		Usage: "container image of the store (default: the target's own)",
 	},
 	{
-		Name: "upgrade-from", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "upgrade-from", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.UpgradeFrom },
 		Usage: "start the nodes on this older version or image, and upgrade them one by one " +
 			"under load",
 	},
 	{
-		Name: "overlay", Group: ReferenceGroup, In: Compare,
+		Name: "overlay", Group: ReferenceGroup,
 		Field: func(t *engine.Test) any { return &t.Overlay },
 		Usage: `file for "go build -overlay", to build the store with a bug of your own`,
 	},
@@ -315,30 +315,30 @@ var Table = []Option{
 			"in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'",
 	},
 	{
-		Name: "crash-pattern", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "crash-pattern", Group: CrashesGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Crashes.Patterns },
 		Usage: "regular expression for lines of the nodes' logs that are crashes, in addition to " +
 			"the built-in ones; may be repeated",
 	},
 	{
-		Name: "crash-ignore", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "crash-ignore", Group: CrashesGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Crashes.Ignore },
 		Usage: "regular expression for a line of a crash report or exception that is to be " +
 			"ignored; may be repeated",
 	},
 	{
-		Name: "crash-exit", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "crash-exit", Group: CrashesGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Crashes.Exits },
 		Usage: "regular expression for a line with which the store announces a deliberate exit; " +
 			"may be repeated",
 	},
 	{
-		Name: "log-file", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "log-file", Group: CrashesGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Crashes.Logs },
 		Usage: "log file on the nodes to search and to keep, besides their output; may be repeated",
 	},
 	{
-		Name: "keep-data", Group: ResultsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "keep-data", Group: ResultsGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.KeepData },
 		Usage: "how much of each node's data directory a failed run keeps, compressed; 0: nothing " +
 			"(default " + engine.DefaultKeepData + ")",
@@ -346,7 +346,7 @@ var Table = []Option{
 
 	// These apply to one execution, and are not stored in its test.
 	{
-		Name: "results", Group: ResultsGroup, In: Compare, Default: "results",
+		Name: "results", Group: ResultsGroup, Default: "results",
 		Usage: "folder for results",
 	},
 	{
@@ -405,7 +405,7 @@ var Table = []Option{
 // referenceSettingOption returns a flag that stands for the reference store's setting of the same
 // name.
 func referenceSettingOption(o Option) Option {
-	o.Setting, o.Group, o.In = true, ReferenceGroup, Compare|Sim
+	o.Setting, o.Group, o.In = true, ReferenceGroup, Sim
 	return o
 }
 

@@ -50,7 +50,7 @@ func Add(f *pflag.FlagSet, j *launch.Job, commands option.CommandSet) {
 			continue
 		}
 		flag := bound.Lookup(o.Name)
-		if o.CommandLineOnly && commands&(option.Sim|option.Hunt) != 0 || commands == option.ClientCheck {
+		if o.CommandLineOnly && commands&option.Searches != 0 || commands == option.ClientCheck {
 			flag.Annotations = map[string][]string{CommandLineOnly: nil}
 		}
 		addWithDefault(f, o, flag)

@@ -11,14 +11,11 @@ import (
 )
 
 // Parse returns the run that the flags of [AddTestFlags] describe. It does not read the
-// environment. It also accepts the flags in others.
-func Parse(args []string, others ...*pflag.FlagSet) (j launch.Job, err error) {
+// environment.
+func Parse(args []string) (j launch.Job, err error) {
 	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	AddTestFlags(f, &j)
-	for _, more := range others {
-		f.AddFlagSet(more)
-	}
 
 	if err := f.Parse(args); err != nil {
 		return j, err

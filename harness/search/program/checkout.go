@@ -96,6 +96,6 @@ func (c *Checkout) Simulate(ctx context.Context, j launch.Job) (harness.Result, 
 		return harness.Result{}, err
 	}
 	j.Overlay = "" // the build contains the bug
-	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(j.Arguments(), "--planted", j.Mutant)...),
+	return runChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(j.Arguments(), "--planted", j.Mutant)...),
 		j.Results)
 }

@@ -30,8 +30,8 @@ const (
 // ErrUsage marks wrong arguments.
 var ErrUsage = errors.New("wrong usage")
 
-// InterruptGracePeriod is how long an interrupted child may take to clean up and write its results.
-const InterruptGracePeriod = 2 * time.Minute
+// interruptGracePeriod is how long an interrupted child may take to clean up and write its results.
+const interruptGracePeriod = 2 * time.Minute
 
 // CommandWithoutEnvConfig returns a child process that is configured only by its arguments:
 // CARTWHEEL_ variables are removed from its environment.
@@ -54,7 +54,7 @@ func RunInOtherBuild(
 	child.Stdout, child.Stderr = out, stderr
 	// An interrupt from a terminal reaches the child directly. Do not send another, because a
 	// second interrupt would end the child without cleanup.
-	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, InterruptGracePeriod
+	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, interruptGracePeriod
 	verdict, err := verdictFromExit(child.Run())
 	if err != nil {
 		return "", fmt.Errorf("cartwheel %s: %w", args[0], err)
@@ -62,9 +62,9 @@ func RunInOtherBuild(
 	return verdict, nil
 }
 
-// RunChildTest runs child, a "cartwheel test" command, and returns the result that it writes into
+// runChildTest runs child, a "cartwheel test" command, and returns the result that it writes into
 // the results folder. The child's output is shown only in an error.
-func RunChildTest(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
+func runChildTest(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
 	before := verdictFiles(results)
 	child.Args = append(child.Args, "--results", results)
 	output, err := child.CombinedOutput()
