@@ -51,9 +51,6 @@ func (a *analysis) drawPlots() ([]renderedPlot, error) {
 	if a.hasSiblingsOrContexts {
 		sketches = append(sketches, a.siblingPlot())
 	}
-	if p, ok := a.visibilityPlot(); ok {
-		sketches = append(sketches, p)
-	}
 
 	var margin vg.Length
 	for _, p := range sketches {

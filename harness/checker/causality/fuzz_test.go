@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/pbs"
 	"cartwheel/harness/history"
 )
 
@@ -55,7 +54,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 			}
 			kinds["linearizable "+strconv.FormatBool(con == nil)]++
 			checkSessionsOfKey(k, func(v sessionViolation) { got[v.kind]++ })
-			findStale(k, x.Terms, new(pbs.Curve), func(staleRead) { got[Stale]++ })
+			findStale(k, x.Terms, func(staleRead) { got[Stale]++ })
 		}
 
 		sweep := newSweep(x)

@@ -3,13 +3,11 @@ package causality
 import (
 	"context"
 	"fmt"
-	"math/bits"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/pbs"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 )
@@ -23,10 +21,8 @@ const Stale = "stale-read"
 // measures how stale gets are, both in versions and in seconds since the oldest missed
 // acknowledgement.
 //
-// The figures include the share of gets that see the newest write, by the time since its
-// acknowledgement: the t-visibility of Bailis and others (PBS, VLDB 2012). If the store reports
-// replica latencies, they also include the predicted share. The lag of a write is the time from
-// its acknowledgement to the start of the last get that misses it.
+// The figures also include the lag of writes: the time from a write's acknowledgement to the start
+// of the last get that misses it.
 func Recency() harness.Checker { return index.NewKeyChecker("recency", checkRecency) }
 
 // A staleRead describes the acknowledged writes that one get missed.
@@ -42,7 +38,6 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 	var reads, open, afterWrite, staleKeys int
 	var ages []time.Duration
 	var versions []int
-	curve := pbs.Curve{Predicted: pbs.Predict(replicaLatenciesAndCount(x))}
 	lagging := make(map[string]time.Duration) // the longest lag of a key
 
 	// lags has one entry for every acknowledged write.
@@ -56,7 +51,7 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 
 		lag, longest := make(map[int32]time.Duration), time.Duration(0)
 		staleAtEnd := false
-		n := findStale(k, x.Terms, &curve, func(s staleRead) {
+		n := findStale(k, x.Terms, func(s staleRead) {
 			final := k.Answers[s.answer].Replica
 			if !final || !staleAtEnd { // final reads are repeated, so they count once for each key
 				c.Add(Stale, len(s.missing), func() harness.Anomaly { return explainStale(k, x, s) })
@@ -109,7 +104,6 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 		figures["lag_seconds_max/"+key] = lagging[key].Seconds()
 	}
 
-	curve.Into(figures)
 	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
 	if len(ages) > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", slices.Max(ages).Seconds())
@@ -130,7 +124,7 @@ type readCounts struct {
 // findStale calls found for each read of a key that misses an acknowledged write. In a third-party
 // store an incomplete causal past is usual, so such a get is not skipped, but checked against all
 // that it may hold.
-func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(staleRead)) (n readCounts) {
+func findStale(k *index.Key, t finding.Terms, found func(staleRead)) (n readCounts) {
 	if k.NoTombstones && !t.ThroughNodes {
 		return n // without tombstones, an empty get may be due to a delete
 	}
@@ -152,13 +146,13 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 	slices.SortFunc(ends, func(a, b int32) int { return int(k.Writes[a].Done - k.Writes[b].Done) })
 	slices.SortFunc(gets, func(a, b int32) int { return int(k.Answers[a].Inv - k.Answers[b].Inv) })
 	var acked index.Vector
-	newest := int32(index.None)
+	isAfterWrite := false
 	for _, g := range gets {
 		a := &k.Answers[g]
 		call := k.Times[a.Inv]
 		for len(ends) > 0 && k.Times[k.Writes[ends[0]].Done] < call {
-			newest = ends[0]
-			acked = acked.Join(k.Writes[newest].Covered)
+			isAfterWrite = true
+			acked = acked.Join(k.Writes[ends[0]].Covered)
 			ends = ends[1:]
 		}
 
@@ -174,9 +168,8 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 		if !a.Covered.Covers(acked) {
 			s = measureStaleness(k, g, acked, t.MayApplyTwice)
 		}
-		if newest != index.None {
+		if isAfterWrite {
 			n.afterWrite++
-			curve.Add(call-k.Times[k.Writes[newest].Done], !slices.Contains(s.missing, newest))
 		}
 		if len(s.missing) > 0 {
 			found(s)
@@ -241,29 +234,7 @@ func explainStale(k *index.Key, x *index.Index, s staleRead) harness.Anomaly {
 func StaleReads(x *index.Index) int {
 	n := 0
 	for _, k := range x.Keys {
-		findStale(k, x.Terms, new(pbs.Curve), func(staleRead) { n++ })
+		findStale(k, x.Terms, func(staleRead) { n++ })
 	}
 	return n
-}
-
-// replicaLatenciesAndCount returns the response times of replicas, and the most common number of
-// replicas per key in the final reads, or 0 if there are none.
-func replicaLatenciesAndCount(x *index.Index) (latencies *pbs.Latencies, copies int) {
-	latencies = new(pbs.Latencies)
-	var keys [bits.UintSize]int
-	for part := range x.Batches() {
-		latencies.Merge(part.Latencies)
-		for _, k := range part.Keys {
-			if n := len(k.FinalReads()); n < len(keys) {
-				keys[n]++
-			}
-		}
-	}
-
-	for n := 1; n < len(keys); n++ {
-		if keys[n] > keys[copies] || copies == 0 && keys[n] > 0 {
-			copies = n
-		}
-	}
-	return latencies, copies
 }

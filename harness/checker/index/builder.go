@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/pbs"
 	"cartwheel/harness/history/diskrecord"
 	"cartwheel/harness/history/timeline"
 )
@@ -25,7 +24,7 @@ type builder struct {
 }
 
 func newBuilder() *builder {
-	b := &builder{x: &Index{Latencies: new(pbs.Latencies), collected: new(tombstoneGCKeyCache)}}
+	b := &builder{x: &Index{collected: new(tombstoneGCKeyCache)}}
 	for range max(1, runtime.GOMAXPROCS(0)) {
 		b.shards = append(b.shards, newShard())
 	}
@@ -77,7 +76,6 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 		for _, k := range s.keys {
 			b.x.Keys = append(b.x.Keys, k)
 		}
-		b.x.Latencies.Merge(&s.latencies)
 	}
 
 	if first.err != nil {

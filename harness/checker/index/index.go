@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/pbs"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/history/timeline"
 )
@@ -33,11 +32,10 @@ type Index struct {
 	Keys        []*Key          // sorted by key; see also [Index.AllKeys]
 	Faults      []timeline.Window
 	lostDisks   []lostDisk
-	Audits      []harness.Op   // completions of the nodes' audits
-	Disks       []byte         // the Result of the line with a simulation's record of its disks, or nil
-	PendingWork string         // why the cluster did not become quiescent; empty if it did
-	Latencies   *pbs.Latencies // response times of the replicas
-	Terms       finding.Terms  // the guarantees that the current checker enforces
+	Audits      []harness.Op  // completions of the nodes' audits
+	Disks       []byte        // the Result of the line with a simulation's record of its disks, or nil
+	PendingWork string        // why the cluster did not become quiescent; empty if it did
+	Terms       finding.Terms // the guarantees that the current checker enforces
 	// AttemptedFaults also has those whose injection has failed.
 	AttemptedFaults []timeline.Window
 	// SearchMemory limits a search of the current checker on one key, in bytes; 0: its default.

@@ -7,7 +7,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
-	"cartwheel/harness/checker/pbs"
 )
 
 // keyBuildState holds the state of a key that is needed only while the index is built.
@@ -54,7 +53,6 @@ type shard struct {
 	keys       map[string]*Key
 	recent     *Key // the key of the previous line
 	final      map[keyOnNode]pendingOp
-	latencies  pbs.Latencies
 	placements *placementTable
 	err        error // the error on the earliest line that makes the history uncheckable
 	errLine    int32
@@ -146,7 +144,6 @@ func (s *shard) addCompletion(line int32, op *harness.Op, p pendingOp) {
 	}
 
 	if op.Kind == harness.OK {
-		s.latencies.Add(op)
 		p.k.recordAnswer(Answer{Inv: p.inv, Done: line, Process: int32(op.Process), Write: p.write}, op)
 	}
 	if p.write != None && op.Write != "" && op.F == harness.Delete {
