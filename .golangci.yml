@@ -113,7 +113,7 @@ linters:
       - {linters: [forbidigo, gochecknoinits], path: _test\.go$}
       - {linters: [forbidigo], text: '`time\.', path: ^(harness|internal|nemesis|workloads|store/clock|store/cmd)/}
       - {linters: [forbidigo], text: '`os\.', path: ^((harness|store)/cmd|workloads/spec/tell)/}
-      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(dev/cartwheel-dev|dev/packaging/archive|lab/bench/client)|workloads/spec/prepare)/}
+      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(dev/packaging/archive|lab/bench/client)|workloads/spec/prepare)/}
       # This package finds its engine as the docker command does.
       - {linters: [forbidigo], text: '`os\.Getenv', path: ^harness/cluster/docker/}
       # These packages divide the CPUs among processes.

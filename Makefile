@@ -163,12 +163,9 @@ suite/membership: go ## test the reference store while nodes are added, removed 
 suite/soak: go ## test the reference store in long runs that resize it under partitions
 	@TIME=$(or $(TIME),3m) $(scripts)/suites.sh soak 2
 
-coverage = go run ./harness/dev/cartwheel-dev coverage "$(RESULTS)"
-
 .PHONY: suite/chaos
 suite/chaos: go ## test the reference store under all kinds of faults at once
-	@$(scripts)/suites.sh chaos 1 || { $(coverage); exit 1; }
-	@$(coverage)
+	@$(scripts)/suites.sh chaos 1
 
 .PHONY: nightly
 nightly: build ## run the nightly CI job: exhaustive tests, two suites, a hunt for TIME (default 20m)
