@@ -15,9 +15,7 @@ import (
 // Compose runs several nemeses at the same time. Each plans independently, so their faults overlap.
 // The plans are then adjusted so that every fault can be verified (see overlap.go).
 //
-// A fault of a built-in kind goes to the first nemesis of this package that has the kind. Any other
-// fault goes to the nemesis that plans faults with its kind and name. Check refuses nemeses that
-// cannot be told apart in this way.
+// The parts must be nemeses of this package. A fault goes to the first part that has its kind.
 func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	if len(parts) == 1 {
 		return parts[0]
@@ -26,7 +24,7 @@ func Compose(parts ...harness.Nemesis) harness.Nemesis {
 }
 
 func compose(parts []harness.Nemesis) *composedNemesis {
-	c := &composedNemesis{parts: slices.Clone(parts), partsByFaultName: map[faultName][]int{}, reg: new(faultRegistry)}
+	c := &composedNemesis{parts: slices.Clone(parts), reg: new(faultRegistry)}
 	for i, n := range c.parts {
 		if fs, ok := n.(Funcs); ok {
 			c.parts[i] = &funcsWithRegistry{Funcs: fs}
@@ -108,19 +106,23 @@ func (s *supportedNemeses) Skipped() []harness.Skip {
 	return append(slices.Clone(s.skipped), skippedBy(s.Nemesis)...)
 }
 
+func (s *supportedNemeses) kinds() []string { return kindsOf(s.Nemesis) }
+
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
 
-// A kindLister lists the kinds of fault that it injects. All nemeses of this package are one.
-type kindLister interface{ kinds() []string }
+// kindsOf returns the kinds of fault that a nemesis of this package injects.
+func kindsOf(n harness.Nemesis) []string {
+	if lister, ok := n.(interface{ kinds() []string }); ok {
+		return lister.kinds()
+	}
+	return nil
+}
 
 type composedNemesis struct {
-	parts []harness.Nemesis
-	// for each fault name, the indexes of the parts that plan it; read-only once faults are
-	// injected
-	partsByFaultName map[faultName][]int
-	reg              *faultRegistry
-	turns            *Turns         // nil: the parts overlap at random
-	layout           harness.Layout // set by Check
+	parts  []harness.Nemesis
+	reg    *faultRegistry
+	turns  *Turns         // nil: the parts overlap at random
+	layout harness.Layout // set by Check
 }
 
 func (c *composedNemesis) Name() string {
@@ -170,10 +172,7 @@ func (c *composedNemesis) Check(cl harness.Cluster) error {
 	for _, n := range c.parts {
 		errs = append(errs, n.Check(cl))
 	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	return c.discoverFaultOwners(cl.Nodes())
+	return errors.Join(errs...)
 }
 
 // planStartDelayMax is the maximum delay of a nemesis's plan relative to the first nemesis.
@@ -192,7 +191,6 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 			late = time.Duration(own.Int64N(max(1, int64(min(planStartDelayMax, span/8)))))
 		}
 		plans[i] = n.Plan(own, nodes, span-late)
-		c.recordPartForFaults(i, plans[i])
 		for j := range plans[i] {
 			plans[i][j].Start += late
 			plans[i][j].Stop += late
@@ -219,6 +217,16 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 	plan = moveStallsToFreeNodes(plan, nodes, c.layout)
 	plan = givePacketFaultsOpenLink(plan, nodes)
 	return schedule.Merge(plan)
+}
+
+// nemesisFor returns the part that injects and heals a fault.
+func (c *composedNemesis) nemesisFor(f harness.Fault) (harness.Nemesis, error) {
+	for _, n := range c.parts {
+		if slices.Contains(kindsOf(n), f.Kind) {
+			return n, nil
+		}
+	}
+	return nil, unknownKindError(f)
 }
 
 func (c *composedNemesis) Inject(

@@ -213,3 +213,6 @@ func (k Kind) supportOn(
 	}
 	return f, errors.Join(errs...)
 }
+
+// A faultName is the kind of a fault, and its name within that kind.
+type faultName struct{ kind, name string }
