@@ -84,6 +84,40 @@ func TestCounterDoesNotGrowWithStaleReads(t *testing.T) {
 	}
 }
 
+// If the next read misses an indeterminate write, its author would give two changes the same number.
+func TestAuthorOfIndeterminateWriteIsNotUsedAgain(t *testing.T) {
+	const replyIsLost, replyArrives = 2, 7
+	var at, fate int
+	s := &replicatedStore{replicas: make([]version.Set, 2), draw: func(n int) int {
+		if n == 2 {
+			return at
+		}
+		return fate
+	}}
+	c := New(s.conn(), Options{})
+
+	fate = replyArrives
+	if err := c.Counter("k").Add(t.Context(), 1); err != nil {
+		t.Fatal(err)
+	}
+	s.syncReplicas(true)
+
+	fate = replyIsLost
+	if err := c.Counter("k").Add(t.Context(), 10); err == nil || Definite(err) {
+		t.Fatalf("got %v, want an indeterminate write", err)
+	}
+
+	at, fate = 1, replyArrives
+	if err := c.Counter("k").Add(t.Context(), 100); err != nil {
+		t.Fatal(err)
+	}
+
+	s.syncReplicas(true)
+	if _, sum := counterParts(t, c); sum != 111 {
+		t.Errorf("got the sum %d, want 111", sum)
+	}
+}
+
 func TestCounterRefusesOverflow(t *testing.T) {
 	n := faultFreeClient().Counter("k")
 	if err := n.Add(t.Context(), math.MaxInt64); err != nil {

@@ -111,7 +111,7 @@ func TestAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 
 		for step := range rapid.IntRange(1, 20).Draw(t, "steps") {
 			i, item := rapid.IntRange(0, 2).Draw(t, "copy"), rapid.SampledFrom([]string{"milk", "eggs"}).Draw(t, "item")
-			switch rapid.IntRange(0, 2).Draw(t, "what") {
+			switch rapid.IntRange(0, 3).Draw(t, "what") {
 			case 0:
 				carts[i], sets[i] = carts[i].Add(authors[0][i], item, step+1), sets[i].Add(authors[1][i], item)
 				seen[i][add{item, step + 1}] = true
@@ -129,6 +129,11 @@ func TestAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 					if was, ok := seen[i][a]; !ok || was && !live {
 						seen[i][a] = live
 					}
+				}
+			case 3:
+				carts[i], sets[i] = carts[i].Clear(), sets[i].Clear()
+				for a := range seen[i] {
+					seen[i][a] = false
 				}
 			}
 

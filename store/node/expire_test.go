@@ -69,6 +69,20 @@ func TestValueExpires(t *testing.T) {
 	})
 }
 
+func TestValueExpiresInLastWriteWinsBucket(t *testing.T) {
+	withBucket := func(c *node.Config) { c.Buckets = store.Buckets{{Name: "cache", LastWriteWins: true}} }
+	withConfiguredCluster(t, withBucket, func(t *testing.T, c *cluster) {
+		c.put("n1", "cache/a", "short", store.WriteOptions{TTL: time.Minute})
+		for _, want := range []string{"short", "†"} {
+			time.Sleep(40 * time.Second)
+			got, err := c.client("n2").Get(t.Context(), "cache/a", store.ReadOptions{})
+			if err != nil || !slices.Equal(values(got.Siblings), []string{want}) {
+				t.Errorf("got %q, %v; want %q", values(got.Siblings), err, want)
+			}
+		}
+	})
+}
+
 func TestExpiredValuesAreCollected(t *testing.T) {
 	withConfiguredCluster(t, enableCollection, func(t *testing.T, c *cluster) {
 		c.put("n1", "a", "short", store.WriteOptions{TTL: time.Minute})

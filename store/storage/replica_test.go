@@ -76,6 +76,11 @@ func TestPutsThatSupersedeNothingAreRefusedAtTheLimit(t *testing.T) {
 	if got := mustPut(t, r, "k", "", 1000, one); len(got.Versions) != store.SiblingsMax {
 		t.Errorf("put that supersedes one: got %d versions, want %d", len(got.Versions), store.SiblingsMax)
 	}
+
+	outdated := Write{Value: []byte("v"), WriteID: writeID(1001), Past: one}
+	if _, err := r.Put(context.Background(), partitionOf("k"), "k", "", outdated); !errors.Is(err, store.ErrSiblings) {
+		t.Errorf("put whose context has been superseded: got %v, want %v", err, store.ErrSiblings)
+	}
 }
 
 func TestMergeReportsWhetherItChanged(t *testing.T) {
