@@ -81,7 +81,6 @@ type Reading struct {
 	// even if the delete failed
 	Write string
 	State string // replica reads only: a digest of the copy
-	Flaws []Flaw // episodes only
 	Meta  *Meta
 	// custom functions only: the answer, as JSON
 	Result json.RawMessage

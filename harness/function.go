@@ -84,7 +84,7 @@ var builtInFunctions = []struct {
 	{Remove, reservedFunction | Mutates | TakesElement | changesCollection},
 	{ReplicaRead, reservedFunction},
 	{Audit, reservedFunction},
-	{Episode, reservedFunction},
+	{ModelTest, reservedFunction},
 }
 
 // Of reports whether a function has any of the traits. An unknown function has none.

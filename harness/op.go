@@ -118,7 +118,7 @@ type Op struct {
 	// replica read: a digest of the copy; equal copies have equal digests
 	State string `json:"state,omitempty"`
 	Meta  *Meta  `json:"meta,omitempty"` // how the store says it served the request
-	// audit: the invariant violations that the node found; episode: those that its model found
+	// audit: the invariant violations that the node found; [ModelTest]: those that its model found
 	Flaws []Flaw `json:"flaws,omitempty"`
 	Error string `json:"error,omitempty"`
 	// set if the error comes from the harness, and checkers must not take it for the store's answer

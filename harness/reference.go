@@ -11,9 +11,9 @@ const ReferenceStoreName = "cartwheel"
 // The names in this file belong to the reference store: only its target, its workloads and its
 // checkers use them. They are in this package because stored histories and plans have them.
 
-// Episode is a function of the reference store: a model-based test sequence of calls to its client
-// library. Action is the theme, and Element the seed of the calls.
-const Episode = "episode"
+// ModelTest is a function that only stored runs have: a model-based test sequence of calls to the
+// client library. Action is the theme, and Element the seed of the calls.
+const ModelTest = "episode"
 
 // StoreOptions are settings of the store's nodes that a workload needs. Whoever starts the nodes
 // applies them. Zero values mean the store's defaults.
@@ -61,7 +61,7 @@ type StoreOptions struct {
 	// Admission is the disk latency at which background work is throttled. 0: the store's default;
 	// negative: it is never throttled.
 	Admission time.Duration `json:"admission,omitempty"`
-	// Bucket has the options of one more bucket, as in "n=2,mode=strict". Only episodes use it.
+	// Bucket has the options of one more bucket, as in "n=2,mode=strict". Its name is "drawn".
 	Bucket string `json:"bucket,omitempty"`
 	// Durability is the nodes' default durability. Every bucket except Bucket overrides it.
 	Durability string `json:"durability,omitempty"`

@@ -42,7 +42,7 @@ var checkerTable = []checkerEntry{
 	{"copies", "", replica.Copies, "reads of nodes' own copies"},
 	{"audits", "", replica.Audits, "audits"},
 	{"progress", "", replica.Progress, "a wait for the store after the load"},
-	{"episodes", "", datatype.Episodes, "episodes"},
+	{"episodes", "", datatype.ModelTests, "episodes"},
 	{"contexts", "", causality.Contexts, "writes with contexts"},
 	{"counter", "", datatype.SiblingCounter, "increments of siblings, and gets"},
 	{"linearizable", "", newLinearizableChecker, "gets, and puts of unique values"},

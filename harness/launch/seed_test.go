@@ -24,22 +24,23 @@ func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 	}
 }
 
-func TestRareInterleavingsOfACorrectStorePass(t *testing.T) {
+// Each mix of faults has led to a false alarm, at the moment that its key names.
+func TestCorrectStorePassesMixesOfFaults(t *testing.T) {
 	for moment, k := range map[string]suite.Config{
 		"a newer layout ends a paused transfer": {
-			Seed: 5105, Workload: "anything+episodes",
+			Seed: 5105, Workload: "anything",
 			Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",
 		},
 		"a restarted node reports its status during its first request": {
-			Seed: 6643, Workload: "anything+episodes+cart",
+			Seed: 6643, Workload: "anything+cart",
 			Nemesis: "partition,packet=slow,clock,disk,operator",
 		},
 		"anti-entropy writes a key that the peer lacks, while a hint of it is under way": {
-			Seed: 5566, Workload: "episodes",
+			Seed: 5566, Workload: "anything",
 			Nemesis: "pause=one+coordinator+majority,packet,clock=freeze+bump,operator",
 		},
 		"only the member that is replaced knows of that, when it is to be removed by force": {
-			Seed: 6453, Workload: "anything+episodes+library+cart-routed.r1.w3.strict.none",
+			Seed: 6453, Workload: "anything+library+cart-routed.r1.w3.strict.none",
 			Nemesis: "partition=minority+flapping,pause=preference-list,kill,clock,disk,membership=evict",
 		},
 	} {

@@ -58,7 +58,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 // In a search over all workloads, each runs alone and, if it can be combined, with others.
 func TestCrowdsRunEveryWorkload(t *testing.T) {
 	alone, among := map[string]int{}, map[string]int{}
-	for seed := range uint64(400) {
+	for seed := range uint64(2000) {
 		name := reference.RandomWorkload(seed)
 		if _, err := reference.Workload(name); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
@@ -75,16 +75,16 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 	}
 
 	for _, name := range reference.PassingWorkloadNames() {
-		if alone[name] < 5 {
+		if alone[name] < 25 {
 			t.Errorf("%s runs alone in %d seeds", name, alone[name])
 		}
-		if w, _ := reference.Workload(name); among[name] < 5 && !w.Store.NoAntiEntropy && !w.Store.Sessions {
+		if w, _ := reference.Workload(name); among[name] < 25 && !w.Store.NoAntiEntropy && !w.Store.Sessions {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}
 
 	for _, name := range []string{"cart", "register", "session", "counter", "library"} {
-		if among[name] < 10 {
+		if among[name] < 50 {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}

@@ -3,10 +3,8 @@ package reference
 import (
 	"cmp"
 	"errors"
-	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/reference/model"
 	"cartwheel/store"
 	storenode "cartwheel/store/node"
 )
@@ -33,27 +31,18 @@ func bucketFlags(o harness.StoreOptions) []string {
 	return all
 }
 
-// modelCluster returns the cluster's configuration for package model.
-func modelCluster(o harness.StoreOptions) model.Cluster {
-	c := model.Cluster{
-		Owners:       strings.TrimSuffix(OwnerKeys, "/"),
-		LastWrite:    strings.TrimSuffix(LastWriteWins, "/"),
-		ObjectBuffer: o.FlushAfter > 0,
-		SlowHints:    o.HintRate > 0 || o.TransferRate > 0,
-		R:            o.R,
-		W:            o.W,
-	}
-
-	var err error
-	c.Durability, err = store.ParseDurability(cmp.Or(o.Durability, "all"))
+// bucketsAndDurability returns the buckets of a cluster that the harness starts, and the default
+// durability of its nodes.
+func bucketsAndDurability(o harness.StoreOptions) (buckets store.Buckets, durability store.Durability) {
+	durability, err := store.ParseDurability(cmp.Or(o.Durability, "all"))
 	for _, text := range bucketFlags(o) {
 		b, parseErr := store.ParseBucket(text)
-		c.Buckets, err = append(c.Buckets, b), errors.Join(err, parseErr)
+		buckets, err = append(buckets, b), errors.Join(err, parseErr)
 	}
 	if err != nil {
 		panic(err) // the harness generated these strings
 	}
-	return c
+	return buckets, durability
 }
 
 // configureAlone configures a simulated node to start a one-node cluster, with one copy of each

@@ -7,7 +7,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/invariantkind"
-	"cartwheel/harness/reference/model"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )
@@ -56,7 +55,7 @@ type contractCheckingClient struct {
 
 func (c contractCheckingClient) Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error) {
 	r, err := c.keyValueAPI.Get(ctx, key, o)
-	c.checkResponse("get", key, o, r.Meta, err, func() string { return model.WrongRead(o, r) })
+	c.checkResponse("get", key, o, r.Meta, err, func() string { return findReadViolation(o, r) })
 	return r, err
 }
 
@@ -64,7 +63,7 @@ func (c contractCheckingClient) Put(
 	ctx context.Context, key store.Key, value []byte, past store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
 	r, err := c.keyValueAPI.Put(ctx, key, value, past, o)
-	c.checkResponse("put", key, o, r.Meta, err, func() string { return model.WrongWrite(o, past, r) })
+	c.checkResponse("put", key, o, r.Meta, err, func() string { return findWriteViolation(o, past, r) })
 	return r, err
 }
 
@@ -72,7 +71,7 @@ func (c contractCheckingClient) Delete(
 	ctx context.Context, key store.Key, past store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
 	r, err := c.keyValueAPI.Delete(ctx, key, past, o)
-	c.checkResponse("delete", key, o, r.Meta, err, func() string { return model.WrongWrite(o, past, r) })
+	c.checkResponse("delete", key, o, r.Meta, err, func() string { return findWriteViolation(o, past, r) })
 	return r, err
 }
 
@@ -88,7 +87,7 @@ func (c contractCheckingClient) checkResponse(
 	case op == "get" && !client.Definite(err):
 		violation = "its error says that it may take effect"
 	case errors.As(err, &missed):
-		m, violation = missed.Meta, model.WrongFailure(op, missed)
+		m, violation = missed.Meta, findFailureViolation(op, missed)
 	}
 
 	if violation != "" {

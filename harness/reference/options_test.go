@@ -29,7 +29,7 @@ func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 		"cart.r1.r2":         `"r2"`,
 		"cart.strict.sloppy": `"sloppy"`,
 		"set+cart.quick":     `"quick"`,
-		"episodes.r1":        "episodes chooses its quorums itself",
+		"anything.r1":        "anything chooses its quorums itself",
 		"carts.r1":           `there is no workload "carts"`,
 	} {
 		if _, err := Workload(name); !errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), says) {

@@ -154,14 +154,14 @@ func daemonFlags(o harness.StoreOptions) (words []string) {
 
 // Configure sets up simulated nodes as [memberCommand] does for those in containers.
 func Configure(o harness.StoreOptions) func(*storenode.Config) {
-	known := modelCluster(o)
+	buckets, durability := bucketsAndDurability(o)
 	return func(c *storenode.Config) {
 		for _, s := range settingsTable(&o, c) {
 			if s.simNodeField != nil {
 				reflect.ValueOf(s.simNodeField).Elem().Set(reflect.ValueOf(s.field).Elem())
 			}
 		}
-		c.Buckets, c.Durability = known.Buckets, known.Durability
+		c.Buckets, c.Durability = buckets, durability
 		c.ObjectBuffer = o.FlushAfter > 0
 		if o.Upgrading && c.Rand != nil { // Rand is nil when the monitor reads the config
 			c.Protocol = transport.CurrentProtocol

@@ -51,7 +51,7 @@ func (Store) IsProgram(workload string) bool { return strings.Contains(workload,
 
 // WorkloadForStoredRun returns the workload that checks a stored run.
 func (Store) WorkloadForStoredRun(workload string, _ harness.Plan) (harness.Workload, error) {
-	return Workload(workload)
+	return findWorkload(workload, append(namedWorkloads(), storedModelTests()))
 }
 
 // Connect returns the target of one run.

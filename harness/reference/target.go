@@ -14,7 +14,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/reference/model"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
@@ -128,9 +127,7 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 		Connect: links.dial,
 	})
 
-	known := modelCluster(t.settings)
-	known.Virtual = harness.Simulated(c.World())
-	s := &clientSession{kv: kv, conn: conn, cluster: known, requests: kv, close: func() error {
+	s := &clientSession{kv: kv, requests: kv, close: func() error {
 		defer func() { t.checkClientStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.closeAll())
 	}}
@@ -238,8 +235,6 @@ func (k librarySession) Delete(
 // A clientSession is the connection of one client.
 type clientSession struct {
 	kv       *client.Client
-	conn     grpc.ClientConnInterface
-	cluster  model.Cluster
 	requests keyValueAPI
 	close    func() error
 }

@@ -47,8 +47,6 @@ func keyType(key string) string {
 // Do changes a value by the client library, as applications do.
 func (s *clientSession) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	switch {
-	case op.F == harness.Episode:
-		return s.runModelTestEpisode(ctx, op)
 	case op.Page != nil:
 		return s.scan(ctx, *op.Page)
 	case op.TTL > 0: // a Doer gets no options, and the one workload with TTLs needs strict quorums

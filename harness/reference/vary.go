@@ -68,23 +68,23 @@ func NemesesForClusterSize(list string, nodes int) string {
 }
 
 // RandomWorkload picks a workload name for a seed, from the workloads that a correct store passes.
-// Even seeds run a single unmodified workload. Odd seeds combine "anything", "episodes" and up to
-// three more, each with its own quorums, on nodes that have the settings of all of them. A
-// quarter of those also have bulk loads.
+// Even seeds run a single unmodified workload. Odd seeds combine "anything" and up to three more,
+// each with its own quorums, on nodes that have the settings of all of them. A quarter of those
+// also have bulk loads.
 func RandomWorkload(seed uint64) string {
 	all := PassingWorkloadNames()
 	if seed%2 == 0 {
 		return all[workloadAspect.clearOtherAspects(seed)/2%uint64(len(all))]
 	}
 
-	combined := anything.Name + together.Separator + anything.EpisodesName
+	combined := anything.Name
 	r := workloadAspect.rand(seed)
 	more := r.IntN(4)
 	for _, i := range r.Perm(len(all)) {
 		if more == 0 {
 			break
 		}
-		w, _ := findSingleWorkload(all[i]) // cannot fail: the name comes from PassingWorkloadNames
+		w, _ := Workload(all[i]) // cannot fail: the name comes from PassingWorkloadNames
 		larger := combined + together.Separator + all[i] + randomRequestOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1

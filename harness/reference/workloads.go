@@ -6,8 +6,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/engine"
+	"cartwheel/workloads"
 	"cartwheel/workloads/aging"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/cart"
@@ -27,7 +29,7 @@ func Workloads() []harness.Workload {
 		register.Presets(),
 		session.Presets(),
 		library.Presets(),
-		[]harness.Workload{anything.Workload(), anything.Episodes()},
+		[]harness.Workload{anything.Workload()},
 	)...)
 }
 
@@ -76,17 +78,25 @@ func PassingWorkloadNames() (names []string) {
 
 // Workload looks up a workload by name, or a combination that runs concurrently: "cart+register".
 // A name may end with request options: "cart.r1.w3.strict.blocking".
-func Workload(name string) (harness.Workload, error) {
+func Workload(name string) (harness.Workload, error) { return findWorkload(name, namedWorkloads()) }
+
+// namedWorkloads returns [Workloads], and those that no seed draws.
+func namedWorkloads() []harness.Workload {
+	return append(Workloads(),
+		addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload(), readRepairWorkload())...)
+}
+
+func findWorkload(name string, all []harness.Workload) (harness.Workload, error) {
 	if slices.Contains(genericWorkloadNames, name) {
 		return genericWorkload(name)
 	}
 	if !strings.Contains(name, together.Separator) {
-		return findSingleWorkload(name)
+		return findSingleWorkload(name, all)
 	}
 
 	var parts []harness.Workload
 	for one := range strings.SplitSeq(name, together.Separator) {
-		w, err := findSingleWorkload(one)
+		w, err := findSingleWorkload(one, all)
 		if err == nil && w.Control {
 			err = engine.Invalidf("workload %s must be found invalid, so it runs alone", one)
 		}
@@ -103,10 +113,8 @@ func Workload(name string) (harness.Workload, error) {
 	return w, err
 }
 
-func findSingleWorkload(name string) (harness.Workload, error) {
+func findSingleWorkload(name string, all []harness.Workload) (harness.Workload, error) {
 	base, words, hasOptions := strings.Cut(name, optionSeparator)
-	all := append(Workloads(),
-		addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload(), readRepairWorkload())...)
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",
@@ -127,6 +135,18 @@ func findSingleWorkload(name string) (harness.Workload, error) {
 	}
 	w.Name = name
 	return a.applyTo(w), nil
+}
+
+// storedModelTests checks the stored runs of the workload "episodes", whose operations were
+// model-based test sequences. It has no generator, and cannot be run.
+func storedModelTests() harness.Workload {
+	isCompleted := func(op harness.Op) bool { return op.F == harness.ModelTest && op.Kind == harness.OK }
+	return harness.Workload{
+		Name: "episodes",
+		Checkers: withCommonCheckers(append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
+			checker.ExceptAfterDiskLoss(datatype.ModelTests()))),
+		Events: []harness.Event{{Name: "a test sequence completed", Count: workloads.MatchingOpCounter(isCompleted)}},
+	}
 }
 
 // A MainWorkload is a workload with the question that it answers about the store.

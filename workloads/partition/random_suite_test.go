@@ -81,7 +81,7 @@ var _ = DescribeTable("under random faults,",
 		Nemesis: "partition,membership",
 	}),
 	Entry("expiring: an expired value stays expired", deletes, simulated, limit, suite.Config{
-		Workload: "expiring+episodes", Nemesis: "partition,kill=terminate",
+		Nemesis: "partition,kill=terminate",
 	}),
 	Entry("grpc: connections and streams recover", recovery, simulated, limit, suite.Config{
 		Workload: "cart", Rate: 40, Cluster: "sim-grpc", Nemesis: "partition,kill",

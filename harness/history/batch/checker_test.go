@@ -139,9 +139,8 @@ func TestNeedsAllIsFalseForWorkloadsWithoutTransactions(t *testing.T) {
 }
 
 func TestNeedsAllIsFalseForMostWorkloadsOfTheReferenceStore(t *testing.T) {
-	exceptions := []string{"session-mixed", "episodes"}
 	for _, w := range reference.Workloads() {
-		if got, want := partsNeedingAll(t, w), slices.Contains(exceptions, w.Name); (got != nil) != want {
+		if got, want := partsNeedingAll(t, w), w.Name == "session-mixed"; (got != nil) != want {
 			t.Errorf("%s: got %q that need the whole history, want some: %t", w.Name, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package model
+package reference
 
 import (
 	"cmp"
@@ -8,20 +8,45 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
 )
 
-// CheckStaging stages random membership changes on a node and then discards them. Each batch must
+// checkRandomStagedPlans makes a quiescent node stage random membership changes without committing
+// them, and checks the plans against a model.
+func (t *Target) checkRandomStagedPlans(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
+		m, err := a.Members(ctx)
+		if _, ok := memberOnMachine(m, n); err != nil || !ok || len(m.Live) > 1 || t.writeIDs == nil {
+			return m, err
+		}
+		if _, err := a.Abort(ctx, 0); err != nil && !isUnexpectedError(err) { // a plan may be left over
+			return m, err
+		}
+		return m, checkStaging(ctx, a, m, t.writeIDs.Named("plans of "+string(n)), func(p client.Plan) {
+			t.checkMembershipPlan(n, p)
+		})
+	})
+
+	if violation, ok := errors.AsType[stagingViolation](err); ok {
+		t.recordViolation("plans-match-model", n, violation.Error())
+		return nil
+	}
+	return err
+}
+
+// checkStaging stages random membership changes on a node and then discards them. Each batch must
 // be either refused as a whole or added to the plan. No change may be pending, and nobody else may
-// use the node's plan. judge is called with each plan. The error is a *[Mismatch], or that of a
-// failed call.
-func CheckStaging(
-	ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan),
+// use the node's plan. onPlan is called with each plan. The error is a [stagingViolation], or that
+// of a failed call.
+func checkStaging(
+	ctx context.Context, a *client.Admin, m client.Members, seed uint64, onPlan func(client.Plan),
 ) (err error) {
-	p := &membershipPlanEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
+	p := &stagingCheck{Rand: rand.New(rand.NewPCG(seed, 1))}
 	layout, err := a.Ring(ctx)
 	if err != nil {
 		return err
@@ -53,7 +78,7 @@ func CheckStaging(
 		}
 		if err == nil {
 			p.now = next
-			judge(plan)
+			onPlan(plan)
 		}
 		if err := cmp.Or(p.expectError(err, want), p.checkPlan(plan, err)); err != nil {
 			return err
@@ -61,7 +86,7 @@ func CheckStaging(
 	}
 
 	// A commit with a stale or wrong version number must be refused.
-	number := pick(p.randomSource, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
+	number := pick(p.Rand, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
 	if _, err = a.Commit(ctx, number); err != nil && !errors.Is(err, store.ErrInvalid) {
 		return err
 	}
@@ -69,13 +94,44 @@ func CheckStaging(
 	return p.expectError(err, store.ErrInvalid)
 }
 
-type membershipPlanEpisode struct {
+// A stagingViolation lists the calls so far, and says how the last response contradicts the model.
+type stagingViolation string
+
+func (v stagingViolation) Error() string { return string(v) }
+
+// A stagingCheck is the state of [checkStaging].
+type stagingCheck struct {
+	*rand.Rand
 	replicas int // a plan must leave so many members
-	randomSource
-	transcript
-	members []store.NodeID
-	now     planModel
-	joiners int
+	members  []store.NodeID
+	now      planModel
+	joiners  int
+	calls    []string
+}
+
+func (p *stagingCheck) oneIn(n int) bool { return p.IntN(n) == 0 }
+
+func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
+
+func (p *stagingCheck) logCall(err error, format string, args ...any) {
+	call := fmt.Sprintf(format, args...)
+	if err != nil {
+		call += ": " + err.Error()
+	}
+	p.calls = append(p.calls, call)
+}
+
+// expect returns a [stagingViolation] of the last call, unless holds is true.
+func (p *stagingCheck) expect(holds bool, format string, args ...any) error {
+	if holds {
+		return nil
+	}
+	text := strings.Join(p.calls, "; ") + ". " + fmt.Sprintf(format, args...)
+	return stagingViolation(strings.ReplaceAll(text, "\n", "; "))
+}
+
+func (p *stagingCheck) expectError(err, want error) error {
+	return p.expect(errors.Is(err, want), "Its error should be %v, but is %v", want, err)
 }
 
 // A planModel is the model of a plan: its wishes and the resulting roles.
@@ -84,11 +140,11 @@ type planModel struct {
 	roles  map[store.NodeID]ring.Role
 }
 
-func (p *membershipPlanEpisode) drawStagedChange() client.Wish {
+func (p *stagingCheck) drawStagedChange() client.Wish {
 	w := client.Wish{
-		Kind: pick(p.randomSource, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
+		Kind: pick(p.Rand, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
 			client.WishJoin, client.WishReplace, client.WishReplace, client.WishLeave),
-		Node: pick(p.randomSource, slices.Sorted(maps.Keys(p.now.roles))...),
+		Node: pick(p.Rand, slices.Sorted(maps.Keys(p.now.roles))...),
 	}
 	if p.oneIn(12) {
 		return client.Wish{Kind: client.WishForceRemove, Node: w.Node}
@@ -97,7 +153,7 @@ func (p *membershipPlanEpisode) drawStagedChange() client.Wish {
 	p.joiners++
 	other := store.NodeID(fmt.Sprint("planned", p.joiners))
 	if p.oneIn(10) {
-		other = pick(p.randomSource, p.members...)
+		other = pick(p.Rand, p.members...)
 	}
 
 	switch w.Kind {
@@ -110,18 +166,18 @@ func (p *membershipPlanEpisode) drawStagedChange() client.Wish {
 	}
 
 	if p.oneIn(12) {
-		w.Address = p.now.roles[pick(p.randomSource, slices.Sorted(maps.Keys(p.now.roles))...)].Address
+		w.Address = p.now.roles[pick(p.Rand, slices.Sorted(maps.Keys(p.now.roles))...)].Address
 	}
-	if zone := pick(p.randomSource, "", "a", "b", "c", "d"); p.oneIn(2) {
+	if zone := pick(p.Rand, "", "a", "b", "c", "d"); p.oneIn(2) {
 		w.Zone = &zone
 	}
-	w.Capacity = pick(p.randomSource, 0, 0, 1, 2, 3, 7)
+	w.Capacity = pick(p.Rand, 0, 0, 1, 2, 3, 7)
 	return w
 }
 
 // expectedPlanWith returns the model's plan with more wishes added, or the error that the node must
 // return.
-func (p *membershipPlanEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
+func (p *stagingCheck) expectedPlanWith(more []client.Wish) (planModel, error) {
 	m, forced := planModel{slices.Concat(p.now.staged, more), maps.Clone(p.now.roles)}, 0
 	for _, w := range more {
 		r, ok := m.roles[w.Node]
@@ -160,7 +216,7 @@ func (p *membershipPlanEpisode) expectedPlanWith(more []client.Wish) (planModel,
 
 // checkPlan checks that a plan has the model's wishes, a share for each role, and no partitions for
 // other nodes.
-func (p *membershipPlanEpisode) checkPlan(plan client.Plan, stageErr error) error {
+func (p *stagingCheck) checkPlan(plan client.Plan, stageErr error) error {
 	if stageErr != nil {
 		return nil
 	}
@@ -168,9 +224,9 @@ func (p *membershipPlanEpisode) checkPlan(plan client.Plan, stageErr error) erro
 	for _, s := range plan.Shares {
 		r, stays := left[s.ID]
 		if delete(left, s.ID); stays && r != s.Role || !stays && s.After > 0 {
-			return p.expect(false, "The plan has %+v, and the role is %+v.", s, r)
+			return p.expect(false, "The plan has %+v, and the role is %+v", s, r)
 		}
 	}
 	return p.expect(len(left) == 0 && fmt.Sprint(plan.Wishes) == fmt.Sprint(p.now.staged),
-		"The plan has the wishes %q and the shares %+v.", plan.Wishes, plan.Shares)
+		"The plan has the wishes %q and the shares %+v", plan.Wishes, plan.Shares)
 }

@@ -1,4 +1,4 @@
-package model
+package reference
 
 import (
 	"cmp"
@@ -53,8 +53,8 @@ func (q quorumOptions) findContradiction(m store.Meta, siblings int) string {
 		}), "a reply has an impossible node or round-trip time"))
 }
 
-// WrongRead returns the first way in which the response to a get contradicts its options, or "".
-func WrongRead(o store.ReadOptions, r store.ReadResult) string {
+// findReadViolation returns the first way in which the response to a get contradicts its options, or "".
+func findReadViolation(o store.ReadOptions, r store.ReadResult) string {
 	m := r.Meta
 	repaired, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
 	knowing, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.State != store.ReplicaNotFound })
@@ -80,16 +80,16 @@ func honorsNotFoundMode(o store.ReadOptions, m store.Meta) bool {
 	return len(m.Replies) >= enough
 }
 
-// WrongFailure is [WrongRead] for the error of a get, put or delete that has missed its quorum.
-func WrongFailure(op string, missed *store.QuorumError) string {
+// findFailureViolation is [findReadViolation] for the error of a get, put or delete that has missed its quorum.
+func findFailureViolation(op string, missed *store.QuorumError) string {
 	return cmp.Or(
 		messageUnless(missed.Op == op, "its error names another request"),
 		messageUnless(missed.Acks < missed.Need, "its error counts enough answers"),
 		messageUnless(missed.Acks <= missed.Sent, "its error counts more answers than requests"))
 }
 
-// WrongWrite is [WrongRead] for a put or delete.
-func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) string {
+// findWriteViolation is [findReadViolation] for a put or delete.
+func findWriteViolation(o store.WriteOptions, past store.Context, r store.WriteResult) string {
 	m := r.Meta
 	hints, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.For != "" })
 	_, nodes := countSuccessfulReplies(m, func(store.Reply) bool { return true })

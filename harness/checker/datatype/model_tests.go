@@ -12,34 +12,36 @@ import (
 	"cartwheel/harness/finding/invariantkind"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
-	"cartwheel/harness/history/episodetheme"
 	"cartwheel/harness/history/timeline"
 )
 
-// Episodes reports the responses that contradicted the model of a model-based test sequence
-// ([harness.Episode]). It skips time-dependent sequences that ran while a clock was skewed, or so
-// soon afterwards that nodes may still have used the skewed time.
-func Episodes() harness.Checker { return batch.NewWholeChecker("episodes", checkEpisodes) }
+// ModelTests reports the responses that contradicted the model of a [harness.ModelTest] in a stored
+// run. It skips time-dependent sequences that ran while a clock was skewed, or so soon afterwards
+// that nodes may still have used the skewed time.
+func ModelTests() harness.Checker { return batch.NewWholeChecker("episodes", checkModelTests) }
+
+// timeDependentTheme is the Action of a sequence with expiry, or with last-write-wins by node clocks.
+const timeDependentTheme = "time"
 
 // peerClockRetention is how long a node of the reference store may keep using its peers' clock
 // readings, plus a margin for its timers (docs/store/OPERATIONS.md#clocks).
 const peerClockRetention = 12 * time.Second
 
-func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
+func checkModelTests(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, invariantkind.WrongAnswer)
 	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
 		return !w.Fault.Does(harness.SkewsClocks)
 	})
 	begun, ran, whole := map[int]harness.Op{}, 0, 0
 	for _, op := range h {
-		if op.F != harness.Episode {
+		if op.F != harness.ModelTest {
 			continue
 		}
 		if op.Kind == harness.Invoke {
 			begun[op.Process] = op
 			continue
 		}
-		if op.Action == episodetheme.Time && slices.ContainsFunc(skews, func(w timeline.Window) bool {
+		if op.Action == timeDependentTheme && slices.ContainsFunc(skews, func(w timeline.Window) bool {
 			return w.Begun <= op.Time && begun[op.Process].Time-peerClockRetention <= w.To
 		}) {
 			continue

@@ -1,4 +1,4 @@
-package model
+package reference
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"cartwheel/store"
 )
 
-func TestWrongWriteChecksTheOptions(t *testing.T) {
+func TestFindWriteViolationChecksTheOptions(t *testing.T) {
 	type options = store.WriteOptions
 	for _, c := range []struct {
 		asked options
@@ -38,7 +38,7 @@ func TestWrongWriteChecksTheOptions(t *testing.T) {
 		if c.spoil != nil {
 			c.spoil(&r.Meta)
 		}
-		if got := WrongWrite(c.asked, nil, r); got != c.want {
+		if got := findWriteViolation(c.asked, nil, r); got != c.want {
 			t.Errorf("%+v, %+v: %q, want %q", c.asked, r.Meta, got, c.want)
 		}
 	}
