@@ -17,18 +17,6 @@ import (
 // first run on purpose, to check that a seed's result does not depend on GOMAXPROCS.
 const rerunGOMAXPROCS = 4
 
-// WithBugBinary calls do. If a bug was requested, it first builds a binary with that bug for the
-// workers, and removes it afterwards.
-func (s *Search) WithBugBinary(ctx context.Context, do func() error) error {
-	if !s.Bug.IsSet() {
-		return do()
-	}
-	return s.Bug.Build(ctx, s.Progressf, func(binary string) error {
-		s.Program = binary
-		return do()
-	})
-}
-
 // runInWorkers runs seeds in worker processes.
 func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 	self, err := os.Executable()

@@ -17,9 +17,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/lab/anomaly"
+	"cartwheel/harness/lab/mutants"
+	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/mutation"
 	"cartwheel/harness/search/program"
 	"cartwheel/nemesis/schedule"
 )
@@ -73,7 +74,7 @@ seeded in the store.`,
 				return err
 			}
 
-			return program.WithCheckout(c.Context(), func(checkout *program.Checkout) error {
+			return mutants.WithCheckout(c.Context(), func(checkout *mutants.Checkout) error {
 				return r.runAll(c.Context(), checkout)
 			})
 		},
@@ -97,7 +98,7 @@ func scenarioIDs(all []anomaly.Scenario) []string {
 }
 
 // runAll runs each scenario with each seed, and prints the table.
-func (r *scenarioRunner) runAll(ctx context.Context, checkout *program.Checkout) (err error) {
+func (r *scenarioRunner) runAll(ctx context.Context, checkout *mutants.Checkout) (err error) {
 	overlays := make([]string, len(r.scenarios))
 	for i, s := range r.scenarios {
 		if overlays[i], err = checkout.Overlay(program.Bug{Mutant: s.Mutant}); err != nil {
@@ -128,7 +129,7 @@ func (r *scenarioRunner) runAll(ctx context.Context, checkout *program.Checkout)
 
 // runScenario runs one scenario with one seed.
 func (r *scenarioRunner) runScenario(
-	ctx context.Context, checkout *program.Checkout, i int, overlay string, seed uint64,
+	ctx context.Context, checkout *mutants.Checkout, i int, overlay string, seed uint64,
 ) (o scenarioOutcome, err error) {
 	s := r.scenarios[i]
 	j := launch.Job{

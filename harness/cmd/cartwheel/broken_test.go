@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness/search/program"
+	"cartwheel/harness/lab/mutants"
 )
 
 // A node that panics or deadlocks takes down its worker process. The search must name the seed,
@@ -19,7 +19,7 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 		t.Skip("builds a binary")
 	}
 
-	root, err := program.FindCheckoutRoot(t.Context())
+	root, err := mutants.FindCheckoutRoot(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

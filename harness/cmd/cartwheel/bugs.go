@@ -6,8 +6,10 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
+	"cartwheel/harness/search"
 	"cartwheel/harness/search/program"
 )
 
@@ -19,7 +21,7 @@ func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 }
 
 const mutantUsage = "build the store with this seeded bug, such as M48, also to replay or " +
-	"shrink a run that had it; harness/search/mutation/catalogue/README.md lists them"
+	"shrink a run that had it; harness/lab/mutation/catalogue/README.md lists them"
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
 func addBuiltBugFlags(f *pflag.FlagSet, j *launch.Job) {
@@ -38,8 +40,20 @@ func bugInThirdPartyStoreError(b program.Bug, store string) error {
 // rebuildAndRunWithBug builds this program with a bug, runs a command in that build, and adopts its
 // verdict.
 func (a *app) rebuildAndRunWithBug(ctx context.Context, b program.Bug, args ...string) error {
-	return b.Build(ctx, a.progressf, func(binary string) (err error) {
+	return mutants.BuildWithBug(ctx, b, a.progressf, func(binary string) (err error) {
 		a.verdict, err = program.RunInOtherBuild(ctx, a.out, a.err, binary, args...)
 		return err
+	})
+}
+
+// withBugInWorkers calls do. If a search has a bug, it first builds a binary with that bug for the
+// workers, and removes it afterwards.
+func withBugInWorkers(ctx context.Context, s *search.Search, do func() error) error {
+	if !s.Bug.IsSet() {
+		return do()
+	}
+	return mutants.BuildWithBug(ctx, s.Bug, s.Progressf, func(binary string) error {
+		s.Program = binary
+		return do()
 	})
 }

@@ -95,7 +95,7 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 			case h.platform != "":
 				return a.huntOnKubernetes(c.Context(), h)
 			}
-			return s.WithBugBinary(c.Context(), func() error { return a.huntLocally(c.Context(), h) })
+			return withBugInWorkers(c.Context(), s, func() error { return a.huntLocally(c.Context(), h) })
 		},
 	}
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/search/program"
 )
 
@@ -55,7 +56,7 @@ func buildStoreImage(ctx context.Context, bug program.Bug) (ref string, err erro
 	if !bug.IsSet() {
 		return docker.StoreImage(ctx, docker.Build{})
 	}
-	err = program.WithCheckout(ctx, func(c *program.Checkout) error {
+	err = mutants.WithCheckout(ctx, func(c *mutants.Checkout) error {
 		overlay, err := c.Overlay(bug)
 		if err == nil {
 			ref, err = docker.StoreImage(ctx, docker.Build{Root: c.Root, Overlay: overlay})

@@ -13,9 +13,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/launch"
-	"cartwheel/harness/search/mutants"
-	"cartwheel/harness/search/program"
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
@@ -31,7 +30,7 @@ counts as found when the expected checker reports the expected anomaly. A crash,
 another anomaly does not count. Then the correct store, the control, does the same runs and must be
 valid.
 
-harness/search/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
+harness/lab/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
 Without IDs all bugs are tested; in containers only those that are marked for it. Results are
 saved after every run, and --resume continues after an interruption.
 
@@ -40,7 +39,7 @@ invalid, 2 the control has no verdict.`,
 		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker
-  cartwheel mutants --control 1000 --document harness/search/mutation/catalogue/README.md
+  cartwheel mutants --control 1000 --document harness/lab/mutation/catalogue/README.md
   cartwheel mutants --resume results/20260101T000000Z-mutants`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {
 			if s.Mutants, err = mutants.SelectByID(ids, gate, s.Cluster); err != nil {
@@ -115,7 +114,7 @@ func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, docu
 	if err := launch.Check(ctx, launch.Job{Test: engine.Test{Cluster: s.Cluster, Time: s.Time}}); err != nil {
 		return err
 	}
-	return program.WithCheckout(ctx, func(checkout *program.Checkout) error {
+	return mutants.WithCheckout(ctx, func(checkout *mutants.Checkout) error {
 		x, err := s.Run(ctx, checkout)
 		if len(x.Mutants) == 0 {
 			return err

@@ -82,7 +82,7 @@ func TestExitCodes(t *testing.T) {
 		},
 		{
 			name: "no such mutant", args: []string{"test", "--cluster", "sim", "--mutant", "M00"},
-			code: exitUsage, says: "there is no mutant \"M00\": harness/search/mutation/catalogue/README.md lists them",
+			code: exitUsage, says: "there is no mutant \"M00\": harness/lab/mutation/catalogue/README.md lists them",
 		},
 		{
 			name: "two bugs", args: []string{"test", "--mutant", "M14", "--overlay", "x.json"},

@@ -97,7 +97,7 @@ func TestShrinkUsageErrors(t *testing.T) {
 		{
 			"no such mutant",
 			[]string{"--mutant", "M0", valid},
-			`there is no mutant "M0": harness/search/mutation/catalogue/README.md lists them`,
+			`there is no mutant "M0": harness/lab/mutation/catalogue/README.md lists them`,
 		},
 		{"no such overlay", []string{"--overlay", filepath.Join(valid, "none"), valid}, "no such file"},
 		{"two bugs", []string{"--mutant", "M14", "--overlay", "o.json", valid}, "not both"},

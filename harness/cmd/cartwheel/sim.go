@@ -57,7 +57,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 				signal.Reset(os.Interrupt, syscall.SIGTERM)
 				return s.ServeAsWorker(context.WithoutCancel(c.Context()), c.InOrStdin(), a.out)
 			}
-			return s.WithBugBinary(c.Context(), func() error {
+			return withBugInWorkers(c.Context(), &s, func() error {
 				r, err := s.Run(c.Context())
 				publishErr := a.setVerdictAndWriteCIFiles(r)
 				if err == nil && results != "" {

@@ -16,6 +16,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/reference"
@@ -148,7 +149,7 @@ func (a *app) testMutant(c *cobra.Command, j launch.Job, mutant string) error {
 		return a.testMutantInSimulation(c.Context(), j, p)
 	}
 
-	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
+	return mutants.WithCheckout(c.Context(), func(checkout *mutants.Checkout) (err error) {
 		if j.Overlay, err = checkout.Overlay(p); err != nil {
 			return err
 		}

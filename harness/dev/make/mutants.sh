@@ -10,7 +10,7 @@ sample() {
 		$1 == "id:" { id = $2 }
 		$0 == "gate: yes" { bugs[count++] = id }
 		END { for (i = 0; i < 3; i++) print bugs[(turn + int(i * count / 3)) % count] }
-	' harness/search/mutation/catalogue/*
+	' harness/lab/mutation/catalogue/*
 }
 
 bugs=--gate

@@ -28,7 +28,7 @@ slow="$commands ./harness/dev/compat ./harness/target/rules ./store/cmd/..."
 # Packages that it leaves to "make test NAME=sim": the simulator, whole runs, and tools that do
 # many.
 simulated="$suites ./harness/reference/sim/... ./harness/launch ./harness/search/replay ./harness/search/seeds
-	./harness/search/shrink/trial ./harness/lab/... ./harness/search/mutation/... ./harness/search/hunt
+	./harness/search/shrink/trial ./harness/lab/... ./harness/lab/mutation/... ./harness/search/hunt
 	./harness/target/client/columntest ./harness/target/client/dynamotest ./harness/target/thirdparty"
 
 # Tests of hundreds of whole runs. "make test NAME=changed" leaves them out, and -short samples
@@ -114,7 +114,7 @@ exhaustive)
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	if [ -n "${SHORT:-}" ]; then
-		limit=15m plain="$slow ./harness/search/mutation"
+		limit=15m plain="$slow ./harness/lab/mutation"
 		packages=$(all_except $no_race $slow_race $plain)
 		packages="-short $(concurrent $packages) ./store/node" # its parts start the goroutines
 	else

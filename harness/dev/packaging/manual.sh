@@ -7,7 +7,7 @@ folder=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../../.."
 
 for path in README.md CHANGELOG.md CONTRIBUTING.md action.yml docs docker/README.md docker/compose.yaml \
-	docker/kubernetes harness/search/mutation/catalogue/README.md harness/target/builtin \
+	docker/kubernetes harness/lab/mutation/catalogue/README.md harness/target/builtin \
 	store/storepb/kv.proto store/crdt/doc.go; do
 	mkdir -p "$folder/$(dirname "$path")"
 	cp -R "$path" "$folder/$(dirname "$path")"

@@ -62,9 +62,9 @@ func RunInOtherBuild(
 	return verdict, nil
 }
 
-// runChildTest runs child, a "cartwheel test" command, and returns the result that it writes into
+// RunChildTest runs child, a "cartwheel test" command, and returns the result that it writes into
 // the results folder. The child's output is shown only in an error.
-func runChildTest(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
+func RunChildTest(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
 	before := verdictFiles(results)
 	child.Args = append(child.Args, "--results", results)
 	output, err := child.CombinedOutput()

@@ -13,7 +13,7 @@ func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
 	results := filepath.Join(t.TempDir(), "[new]")
 	t.Setenv("CARTWHEEL_TIME", "1s")
 	test := func(script string) (harness.Result, error) { // the script gets "--results" as $0
-		return runChildTest(t.Context(), CommandWithoutEnvConfig(t.Context(), "sh", "-c", script), results)
+		return RunChildTest(t.Context(), CommandWithoutEnvConfig(t.Context(), "sh", "-c", script), results)
 	}
 	res, err := test(`test -z "$CARTWHEEL_TIME" && mkdir -p "$1/cart-1" &&
 		echo '{"verdict":"invalid"}' >"$1/cart-1/verdict.json"; exit 1`)

@@ -1,5 +1,2 @@
-// Package program builds the cartwheel command from a checkout, and runs it as a child process.
-//
-// The simulated store is part of the command. So a simulated run with a seeded bug needs a build of
-// its own.
+// Package program runs the cartwheel command as a child process, and interprets its exit code.
 package program

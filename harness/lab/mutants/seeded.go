@@ -17,9 +17,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/mutation"
 	"cartwheel/harness/search/program"
 )
 
@@ -59,14 +59,14 @@ func SelectByID(ids []string, gate bool, cluster string) ([]mutation.Mutant, err
 	}
 	chosen, errs := make([]mutation.Mutant, len(ids)), make([]error, len(ids))
 	for i, id := range ids {
-		chosen[i], errs[i] = program.LookupMutant(id)
+		chosen[i], errs[i] = lookupMutant(id)
 	}
 	return chosen, errors.Join(errs...)
 }
 
 // Run tests the mutants and the control. After an error the matrix has the results so far, and no
 // rows if nothing was started.
-func (s CatalogueCampaign) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
+func (s CatalogueCampaign) Run(ctx context.Context, c *Checkout) (x mutation.Matrix, err error) {
 	source, err := mutation.SourceOf(c.Root)
 	if err != nil {
 		return x, err
@@ -159,7 +159,7 @@ func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err
 
 // runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
 func (s CatalogueCampaign) runTrial(
-	ctx context.Context, c *program.Checkout, t mutation.Trial,
+	ctx context.Context, c *Checkout, t mutation.Trial,
 ) (res harness.Result, err error) {
 	j := launch.Job{Env: s.Env, Test: engine.Test{
 		Name:     t.Mutant,

@@ -368,9 +368,9 @@ func TestControlMayRunMoreThanTheMutants(t *testing.T) {
 }
 
 var rewrite = flag.Bool("rewrite", false,
-	"write harness/search/mutation/catalogue/README.md anew from the published matrix")
+	"write harness/lab/mutation/catalogue/README.md anew from the published matrix")
 
-// harness/search/mutation/catalogue/README.md must match what published.json generates.
+// harness/lab/mutation/catalogue/README.md must match what published.json generates.
 func TestGoldenDetection(t *testing.T) {
 	p, err := Load("../../../" + PublishedFile)
 	if err != nil {
@@ -391,7 +391,7 @@ func TestGoldenDetection(t *testing.T) {
 
 	got, err := os.ReadFile(name)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("harness/search/mutation/catalogue/README.md is not what %s gives (%v): 'make mutants NAME=all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
+		t.Errorf("harness/lab/mutation/catalogue/README.md is not what %s gives (%v): 'make mutants NAME=all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
 	}
 }
 

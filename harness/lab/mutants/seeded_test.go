@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/search/campaign"
-	"cartwheel/harness/search/mutation"
 )
 
 func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {

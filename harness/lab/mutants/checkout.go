@@ -1,4 +1,4 @@
-package program
+package mutants
 
 import (
 	"context"
@@ -11,12 +11,13 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
-	"cartwheel/harness/search/mutation"
+	"cartwheel/harness/search/program"
 )
 
-// Package is the command's package, relative to the root of a checkout.
-const Package = "./harness/cmd/cartwheel"
+// commandPackage is the command's package, relative to the root of a checkout.
+const commandPackage = "./harness/cmd/cartwheel"
 
 // A Checkout is the repository around the working directory. It is safe for concurrent use.
 type Checkout struct {
@@ -47,7 +48,7 @@ func FindCheckoutRoot(ctx context.Context) (string, error) {
 	path, dir, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	if err != nil || path != "cartwheel" {
 		return "", fmt.Errorf(
-			"%w: this builds the store: run it inside a checkout of cartwheel, with the go command installed", ErrUsage)
+			"%w: this builds the store: run it inside a checkout of cartwheel, with the go command installed", program.ErrUsage)
 	}
 	return dir, nil
 }
@@ -63,7 +64,7 @@ func (c *Checkout) build(ctx context.Context, overlay string) (binary string, er
 
 	binary = filepath.Join(dir, "cartwheel")
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w",
-		"-overlay", overlay, "-o", binary, Package)
+		"-overlay", overlay, "-o", binary, commandPackage)
 	build.Dir = c.Root
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
@@ -96,6 +97,6 @@ func (c *Checkout) Simulate(ctx context.Context, j launch.Job) (harness.Result, 
 		return harness.Result{}, err
 	}
 	j.Overlay = "" // the build contains the bug
-	return runChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(j.Arguments(), "--planted", j.Mutant)...),
-		j.Results)
+	child := program.CommandWithoutEnvConfig(ctx, binary, append(j.Arguments(), "--planted", j.Mutant)...)
+	return program.RunChildTest(ctx, child, j.Results)
 }
