@@ -114,15 +114,10 @@ func (s Search) repeatCommand(seed uint64) string {
 	return j.CommandLine()
 }
 
-// SeedsPerEventMin is the value of result.Rules.SeedsPerEventMin for a search over all workloads. In
-// such a search only a few seeds run each workload, so all of those seeds may lack a required event
-// by chance.
-const SeedsPerEventMin = 5
-
 func (s Search) verdictRules() result.Rules {
 	r := result.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
-		r.SeedsPerEventMin = SeedsPerEventMin
+		r.SeedsPerEventMin = result.SeedsPerEventOfAllWorkloads
 	}
 	return r
 }

@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
@@ -29,12 +30,9 @@ import (
 
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
-	search.Hunt
-	overtime        time.Duration // on real nodes
-	deadline        time.Duration // likewise
-	known, state    string        // likewise
-	baseline        string        // likewise
-	mergedElsewhere bool          // this process runs one part, and another one merges
+	search.SimulatedHunt              // it also holds the flags that both kinds of hunt have
+	onRealNodes          hunt.Options // it holds the flags that only such a hunt has
+	mergedElsewhere      bool         // this process runs one part, and another one merges
 
 	platform string // "k8s", or empty for this machine
 	kube     kube.Options
@@ -108,20 +106,20 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 	f.Lookup("verbose").Usage = verboseUsage + "; in simulation also the command of every seed"
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
 		"clusters at a time (default: as many as the machine has room for)"
-	f.DurationVar(&h.Stop.Budget, "budget", 30*time.Minute,
+	f.DurationVar(&h.Budget, "budget", 30*time.Minute,
 		"time for searching and shrinking; a hunt in simulation or with --seeds has no limit "+
 			"unless you pass this flag")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
-	f.BoolVar(&h.Stop.FailFast, "fail-fast", false,
+	f.BoolVar(&h.FailFast, "fail-fast", false,
 		"at the first new failure, stop all runs and only shrink that failure")
-	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
-	f.StringVar(&h.state, "state", "",
+	f.StringVar(&h.onRealNodes.KnownFile, "known", "", "on real nodes: "+knownUsage)
+	f.StringVar(&h.onRealNodes.StateFile, "state", "",
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
-	f.StringVar(&h.baseline, "baseline", "", "on real nodes: fail only for what this older build does "+
+	f.StringVar(&h.onRealNodes.Baseline, "baseline", "", "on real nodes: fail only for what this older build does "+
 		"not have: a Git revision, an image, a version, settings as NAME=VALUE, or last-good")
-	f.DurationVar(&h.overtime, "overtime", 15*time.Minute,
+	f.DurationVar(&h.onRealNodes.Overtime, "overtime", 15*time.Minute,
 		"with --baseline: time after the budget for the replays of a possible regression")
-	f.DurationVar(&h.deadline, "deadline", 0,
+	f.DurationVar(&h.onRealNodes.Deadline, "deadline", 0,
 		"on real nodes: time after which the verdict and the report are written and the nodes are removed")
 	for _, name := range []string{"known", "state", "baseline", "overtime", "deadline"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.CommandLineOnly: nil}
@@ -156,8 +154,8 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 	h.mergedElsewhere = f.Changed("part")
 	if !f.Changed("budget") {
-		h.Stop.Budget = 0
-	} else if !f.Changed("seeds") && h.Stop.Budget > 0 {
+		h.Budget = 0
+	} else if !f.Changed("seeds") && h.Budget > 0 {
 		h.Seeds = seedsWithinBudget
 	}
 

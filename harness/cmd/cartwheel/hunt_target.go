@@ -13,6 +13,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/search/hunt"
@@ -83,53 +85,43 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	return real, err
 }
 
-// huntOnRealNodes runs a hunt on real nodes. Flags that were not given have the defaults of a test.
+// huntOnRealNodes runs a hunt on real nodes.
 func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOptions) error {
+	o := h.onRealNodes
 	if err := errors.Join(h.validateAndSetDefaults(f), refuseZeroFlags(f, "budget")); err != nil {
 		return err
 	}
-	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
+	if f.Changed("baseline") && o.Baseline == "" { // as from a variable that the job has not set
 		return fmt.Errorf("%w: --baseline is empty", errUsage)
 	}
-	if f.Changed("deadline") && h.deadline < hunt.DeadlineMin {
-		return fmt.Errorf("%w: --deadline %v: must be at least %v", errUsage, h.deadline, hunt.DeadlineMin)
+	if f.Changed("deadline") && o.Deadline < hunt.DeadlineMin {
+		return fmt.Errorf("%w: --deadline %v: must be at least %v", errUsage, o.Deadline, hunt.DeadlineMin)
 	}
-	if h.overtime < 0 {
-		return fmt.Errorf("%w: --overtime %v: must not be negative", errUsage, h.overtime)
+	if o.Overtime < 0 {
+		return fmt.Errorf("%w: --overtime %v: must not be negative", errUsage, o.Overtime)
 	}
-	if f.Changed("overtime") && h.baseline == "" {
+	if f.Changed("overtime") && o.Baseline == "" {
 		return fmt.Errorf("%w: --overtime needs --baseline", errUsage)
 	}
 
-	clearSimulationDefaults(f)
-	h.Progressf = a.progressf
-	runflags.DefaultNoFaultsIfExternal(f, &h.Job)
+	o.Job = launch.Job{Test: runflags.GivenTest(f, option.Hunt), Env: a.newEnv()}
+	if !f.Changed("nemesis") {
+		o.Job.Nemesis = engine.AllNemeses
+	}
+	runflags.DefaultNoFaultsIfExternal(f, &o.Job)
+	o.Workloads, o.PlainKeys = h.Workloads, f.Changed("unusual-keys") && !o.Job.UnusualKeys
+
+	o.First, o.Seeds, o.Part, o.Parts = h.First, h.Seeds, h.Part, h.Parts
+	o.Shrink, o.Budget, o.FailFast = h.Shrink, h.Budget, h.FailFast
+	o.Workers, o.UnknownOK = h.Workers, h.UnknownOK
+	o.Results, o.Folder, o.Progressf = h.Results, h.Folder, a.progressf
 	if !f.Changed("shrink") {
-		h.Shrink = 1
+		o.Shrink = 1
 	}
 	if !f.Changed("seeds") {
-		h.Seeds = seedsWithinBudget
-	} else if !f.Changed("budget") {
-		h.Stop.Budget = 0
+		o.Seeds = seedsWithinBudget
 	}
-	real := hunt.Hunt{
-		Hunt: h.Hunt, Budget: h.Stop.Budget, Deadline: h.deadline, FailFast: h.Stop.FailFast,
-		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
-		PlainKeys: f.Changed("unusual-keys") && !h.Job.UnusualKeys,
-	}
-	return a.runRealNodesHunt(ctx, &real, *h)
-}
-
-// clearSimulationDefaults empties the flags that only have the default of a hunt in simulation.
-func clearSimulationDefaults(f *pflag.FlagSet) {
-	for _, o := range option.Table {
-		if o.In&option.Searches == 0 || o.Name == "nemesis" {
-			continue
-		}
-		if flag := f.Lookup(o.Name); !flag.Changed && flag.Value.String() != o.Unset() {
-			option.SetDefault(flag, o.Unset())
-		}
-	}
+	return a.runRealNodesHunt(ctx, &hunt.Hunt{Options: o}, *h)
 }
 
 // verdictTime is how long before its deadline a hunt stops waiting for its clean-up.
@@ -161,8 +153,8 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *hunt.Hunt, h huntOptio
 	})
 
 	var overdue <-chan time.Time
-	if h.deadline > 0 {
-		overdue = time.After(h.deadline - verdictTime)
+	if real.Deadline > 0 {
+		overdue = time.After(real.Deadline - verdictTime)
 	}
 
 	var last outcome

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 )
@@ -63,6 +64,21 @@ func addWithDefault(f *pflag.FlagSet, o option.Option, flag *pflag.Flag) {
 	}
 	f.SetNormalizeFunc(NormalizeFlagName)
 	f.AddFlag(flag)
+}
+
+// GivenTest returns a test without defaults. It has only the values that were given to those flags
+// in f which one of the commands takes.
+func GivenTest(f *pflag.FlagSet, commands option.CommandSet) engine.Test {
+	var j launch.Job
+	bound := Bind(&j)
+	f.Visit(func(given *pflag.Flag) {
+		if o, _ := option.Lookup(given.Name); o.In&commands != 0 {
+			for _, value := range Values(given) {
+				_ = bound.Set(o.Name, value) // the same flag has accepted the value
+			}
+		}
+	})
+	return j.Test
 }
 
 // Values returns the values that have been given to a flag, or else its default.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
@@ -33,6 +35,23 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		if again, err := Parse(printed[1:]); err != nil || !reflect.DeepEqual(again, given) {
 			t.Errorf("%q is printed as %q, which gives %+v, %v; want the same", args, printed, again, err)
 		}
+	}
+}
+
+func TestGivenTestHasTheGivenValuesAndNoDefaults(t *testing.T) {
+	f := pflag.NewFlagSet("hunt", pflag.ContinueOnError)
+	Add(f, new(launch.Job), option.Searches)
+	option.SetDefault(f.Lookup("vary"), "true")
+	if err := f.Parse([]string{
+		"--rate=7.5", "--set=a=1,b=2", "--set=c=3", "--crash-pattern=x,y", "--crash-pattern=z", "--schedule=s",
+	}); err != nil {
+		t.Fatal(err)
+	}
+
+	want := engine.Test{Rate: 7.5, Settings: []string{"a=1", "b=2", "c=3"}}
+	want.Crashes.Patterns = []string{"x,y", "z"}
+	if got := GivenTest(f, option.Hunt); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 

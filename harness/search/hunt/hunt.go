@@ -15,8 +15,8 @@ import (
 
 	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
-	"cartwheel/harness/search"
 	"cartwheel/harness/search/baseline"
+	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/program"
 	"cartwheel/harness/verdict/failure"
@@ -28,30 +28,16 @@ import (
 
 // identifyOwnBinary hashes this program once, however many hunts it runs.
 var identifyOwnBinary = sync.OnceValues(func() (string, error) {
-	_, name, err := search.IdentifyBinary("")
+	_, name, err := program.IdentifyBinary("")
 	return name, err
 })
 
 // runsFolder is the subfolder of a hunt that keeps the runs that were not valid, or had a new lead.
 const runsFolder = "runs"
 
-// A Hunt is a hunt on real nodes of any store. Of its Search it uses Job, Workloads, First, Seeds,
-// Workers, UnknownOK and Progressf.
+// A Hunt is a hunt on real nodes of any store.
 type Hunt struct {
-	search.Hunt
-	Budget    time.Duration // see result.Plan
-	FailFast  bool
-	PlainKeys bool   // the user has switched --unusual-keys off, so no run draws it
-	KnownFile string // see failure.ReadKnown
-	StateFile string // optional
-	Baseline  string // optional: [LastGood], or see [baseline.Prepare]
-	// Overtime is how long after the budget the replays of a possible regression may go on.
-	Overtime time.Duration
-	// Deadline is the time after which RunPart has returned, unless its clean-up hangs. It is 0 for
-	// none, and otherwise at least [DeadlineMin].
-	Deadline time.Duration
-	// OnLogOpened is called once Folder has a part that can be merged; optional.
-	OnLogOpened func()
+	Options
 
 	stopAt                 time.Time // when the deadline stops the runs; zero: never
 	offer                  launch.Offer
@@ -82,7 +68,7 @@ type Hunt struct {
 func (h *Hunt) RunPart(ctx context.Context) (p result.Part, err error) {
 	p = result.Part{Number: h.Part, Plan: result.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		SeedsPerEventMin: search.SeedsPerEventMin, FailFast: h.FailFast,
+		SeedsPerEventMin: result.SeedsPerEventOfAllWorkloads, FailFast: h.FailFast,
 	}}
 
 	if err := p.Validate(); err != nil {
@@ -128,7 +114,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p result.Part, err error) {
 	}
 
 	h.Folder = cmp.Or(h.Folder, h.resumableOrNewFolder(p))
-	err = h.Resume(&p, func(lock *result.Lock) error {
+	page.PointLatest(h.Results, h.Folder)
+	err = p.Resume(h.Folder, h.Progressf, func(lock *result.Lock) error {
 		if err := h.openLog(lock, p, earlier); err != nil {
 			return err
 		}

@@ -1,2 +1,2 @@
-// Package program runs the cartwheel command as a child process, and interprets its exit code.
+// Package program identifies a build of the cartwheel command, and runs one as a child process.
 package program

@@ -4,6 +4,7 @@ import (
 	"embed"
 	"fmt"
 	"math"
+	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/confidence"
 )
@@ -25,6 +27,17 @@ var templateFile embed.FS
 // WritePage makes the page of a hunt in its folder.
 func WritePage(dir string, r result.Result) error {
 	return report.WritePage(filepath.Join(dir, PageFile), templateFile, PageFile, huntPage{r})
+}
+
+// PointLatest makes the link "latest" lead to a hunt's folder, if that is directly in results. Then
+// latest/index.html opens the hunt's page, as it opens the report of a single test.
+func PointLatest(results, folder string) {
+	folder = filepath.Clean(folder)
+	if filepath.Dir(folder) != filepath.Clean(results) || os.MkdirAll(folder, 0o755) != nil {
+		return // the hunt reports a folder that it cannot create
+	}
+	runner.PointLatest(folder)
+	_ = os.Symlink(PageFile, filepath.Join(folder, report.IndexFile)) // it may exist already
 }
 
 type huntPage struct{ result.Result }

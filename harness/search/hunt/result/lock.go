@@ -6,7 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/search/campaign"
 )
 
@@ -75,3 +77,32 @@ func (l *Lock) Save(p Part) error { return l.checkpoint.Save(p) }
 
 // Close releases the lock.
 func (l *Lock) Close() error { return l.checkpoint.Close() }
+
+// Resume locks the part in a hunt's folder, and replaces it by its saved state. It then calls run,
+// unless the part has already finished.
+func (p *Part) Resume(folder string, progressf func(string, ...any), run func(*Lock) error) (err error) {
+	lock, err := LockPart(folder, p.Number)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lock.Close()) }()
+
+	image := p.Plan.Image
+	switch *p, err = lock.Resume(*p); {
+	case errors.Is(err, campaign.ErrDamaged):
+		progressf("%v; running it again", err)
+	case err != nil:
+		return err
+	case p.Done():
+		progressf("the hunt in %s has finished before, so nothing is run now", folder)
+		return nil
+	case p.Tally.Seeds+p.Tally.Extra > 0:
+		progressf("resuming after %s and %v, saved in %s",
+			story.Count(p.Tally.Seeds, "seed", "seeds"), p.Took.Round(time.Second), folder)
+		if image != p.Plan.Image {
+			progressf("warning: the store's image has changed since then, so the verdict will cover runs " +
+				"of both images; to test only the new image, choose another --folder")
+		}
+	}
+	return run(lock)
+}

@@ -52,6 +52,11 @@ type Tally struct {
 	Record `json:"record,omitzero"`
 }
 
+// SeedsPerEventOfAllWorkloads is Rules.SeedsPerEventMin for a search over all workloads. In such a
+// search only a few seeds run each workload, so all of those seeds may lack a required event by
+// chance.
+const SeedsPerEventOfAllWorkloads = 5
+
 // Rules say how a verdict is derived from a tally.
 type Rules struct {
 	UnknownOK        bool // unknown seeds do not make the verdict unknown
