@@ -132,17 +132,16 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	if own != nil {
 		r.Workload = own.Name
 	}
-	run, err := engine.PrepareRun(ctx, engine.Test{
+
+	store := thirdparty.Store{
+		Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.NewDriverProtocol(able, open),
+		CustomWorkload: own,
+	}
+	run, err := engine.PrepareRun(ctx, store, engine.Test{
 		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
 		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
 		TimeLimits: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
-	}, engine.Env{
-		Store: thirdparty.Store{
-			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.NewDriverProtocol(able, open),
-			CustomWorkload: own,
-		},
-		ExternalCluster: r.Cluster, ResultsDir: cmp.Or(r.Results, "results"),
-	})
+	}, engine.Env{ExternalNodes: r.Cluster, Results: cmp.Or(r.Results, "results")})
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}

@@ -48,6 +48,7 @@ type StoreInfo struct {
 
 	Recovery       runner.Recovery
 	CanSimulate    bool // its runs can be repeated in simulation
+	SharesClusters bool // the runs of a hunt may follow each other on the same nodes
 	FromSource     bool // its image is built from this checkout, and its versions are git revisions
 	MayHaveSecrets bool // its settings and commands may contain secrets
 	SettingFlags   bool // some of its settings have their own flags, see package option

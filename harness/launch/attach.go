@@ -81,8 +81,8 @@ func (p preparedJob) runOnExternalCluster(ctx context.Context) (harness.Result, 
 	if p.job.attachesToPods() {
 		p.Options.FaultLimit = podsFaultLimit
 	}
-	if hosts, ok := p.Env.ExternalCluster.(*ssh.Cluster); ok {
+	if hosts, ok := p.Env.ExternalNodes.(*ssh.Cluster); ok {
 		hosts.SetServiceCommands(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 	}
-	return p.runOnCluster(ctx, p.Env.ExternalCluster, p.store.Prepare)
+	return p.runOnCluster(ctx, p.Env.ExternalNodes, p.store.Prepare)
 }

@@ -43,7 +43,7 @@ func (j Job) checkStartable(s target.Store) error {
 	switch {
 	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
 		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster, strings.Join(Clusters(), ", "))
-	case Simulated(j.Cluster) && !j.usesReferenceStore():
+	case Simulated(j.Cluster) && !j.placeholderStore().Info().CanSimulate:
 		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
 	case !Simulated(j.Cluster) && s.Pods == nil:
 		return engine.Invalidf("%s has no image to start: attach to running containers (--attach), "+

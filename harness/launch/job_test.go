@@ -19,25 +19,22 @@ func jobOf(k suite.Config) launch.Job {
 	return j
 }
 
-func run(ctx context.Context, k suite.Config, h launch.Hooks) (harness.Result, error) {
+// jobWith returns the job of a test, with what a configuration cannot set taken from env.
+func jobWith(k suite.Config, env launch.Env) launch.Job {
 	j := jobOf(k)
-	j.Hooks = h
-	return launch.Run(ctx, j)
+	env.Results, env.Keep, env.ReferenceFlags = j.Results, j.Keep, j.ReferenceFlags
+	j.Env = env
+	return j
 }
 
-// runOn runs a test on the store and the nodes of env.
-func runOn(ctx context.Context, env launch.Env, k suite.Config) (harness.Result, error) {
-	j := jobOf(k)
-	j.Store, j.ExternalNodes = env.Store, env.ExternalNodes
-	return launch.Run(ctx, j)
+func run(ctx context.Context, k suite.Config, env launch.Env) (harness.Result, error) {
+	return launch.Run(ctx, jobWith(k, env))
 }
 
 func check(k suite.Config) error { return launch.Check(context.Background(), jobOf(k)) }
 
-func prepareRun(t *testing.T, k suite.Config, h launch.Hooks) (*engine.Run, error) {
-	j := jobOf(k)
-	j.Hooks = h
-	return launch.Prepare(t.Context(), j)
+func prepareRun(t *testing.T, k suite.Config, env launch.Env) (*engine.Run, error) {
+	return launch.Prepare(t.Context(), jobWith(k, env))
 }
 
 func commandLine(t engine.Test) string { return launch.Job{Test: t}.CommandLine() }

@@ -89,7 +89,7 @@ func (j Job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	case j.UpgradeFrom != "" || engine.ProgramNemesis(j.Nemesis, "") != nil:
 		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
 	case j.hasDefaultTarget():
-		j.Hooks = Hooks{} // the pod reports the notes
+		j.Note = nil // the pod reports the notes
 		p, err := j.resolveAfterTrialStart(ctx)
 		if err == nil {
 			o.Store = p.store.Pods.Options(p.Session)

@@ -46,7 +46,7 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		}
 	}
 
-	_, err = run(t.Context(), suite.Config{Cluster: "k8s"}, launch.Hooks{})
+	_, err = run(t.Context(), suite.Config{Cluster: "k8s"}, launch.Env{})
 	if !errors.Is(err, launch.ErrNoKubernetes) {
 		t.Errorf("without Kubernetes: got %v", err)
 	}

@@ -16,7 +16,7 @@ func TestSettleDoesNotChangeAReferenceRun(t *testing.T) {
 		var journal bytes.Buffer
 		k := suite.Config{Cluster: "sim", Nemesis: "partition,kill", Seed: 7, Rate: 30}
 		k.Pace.Settle = settle
-		if _, err := run(t.Context(), k, launch.Hooks{Journal: &journal}); err != nil {
+		if _, err := run(t.Context(), k, launch.Env{Journal: &journal}); err != nil {
 			t.Fatal(err)
 		}
 		return journal.Bytes()

@@ -49,7 +49,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 	} {
 		m := newWriteLosingStore()
 		k := suite.Config{Nemesis: "none", Schedule: file(f)}
-		if _, err := runOn(t.Context(), m, k); !isUsageError(err, want) {
+		if _, err := run(t.Context(), k, m); !isUsageError(err, want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

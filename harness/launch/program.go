@@ -10,7 +10,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
@@ -22,9 +21,9 @@ func (j Job) hasWorkloadProgram() bool { return j.placeholderStore().IsProgram(j
 // installWorkloadProgram installs the job's workload program, if it has one, in the store. Call
 // started with the prepared run to connect the program's log and sign the run's folder.
 func (j *Job) installWorkloadProgram(
-	ctx context.Context, env *engine.Env, described target.Store,
+	ctx context.Context, s *engine.Store, secrets secret.Set,
 ) (started func(*engine.Run), err error) {
-	store, thirdParty := env.Store.(thirdparty.Store)
+	store, thirdParty := (*s).(thirdparty.Store)
 	switch {
 	case !j.hasWorkloadProgram():
 		return func(*engine.Run) {}, nil
@@ -33,15 +32,15 @@ func (j *Job) installWorkloadProgram(
 			"or a client program (--client)")
 	}
 
-	p, err := readWorkloadGreeting(ctx, j.Workload, j.Dir, env.Secrets,
-		cmp.Or(j.Model, described.Model, harness.EventuallyOne))
+	p, err := readWorkloadGreeting(ctx, j.Workload, j.Dir, secrets,
+		cmp.Or(j.Model, store.Model, harness.EventuallyOne))
 	if err != nil {
 		return nil, err
 	}
 
 	own := p.Workload(ctx)
 	store.CustomWorkload, j.Name = &own, cmp.Or(j.Name, own.Name)
-	env.Store = store
+	*s = store
 	return func(run *engine.Run) {
 		p.Stderr = run.Session.Stderr
 		planned := run.Options.Planned

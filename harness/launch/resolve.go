@@ -30,7 +30,8 @@ func (j Job) resolve(ctx context.Context) (p preparedJob, err error) {
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
 
-	env := j.newEngineEnv(secrets)
+	env := j.Env.Env
+	env.Secrets, env.ProbeCache = secrets, j.probeCacheOfStore()
 	j.Where = j.storeLocation()
 	store, err := j.withSecretValues(secrets).resolveTarget()
 	if err != nil {
@@ -50,23 +51,24 @@ func (j Job) resolve(ctx context.Context) (p preparedJob, err error) {
 			"failure may be in its recipe or its client")
 	}
 
-	if env.Store, err = j.newEngineStore(store, env); err != nil {
-		return p, err
-	}
-
-	started, err := j.installWorkloadProgram(ctx, &env, store)
+	engineStore, err := j.newEngineStore(store, env)
 	if err != nil {
 		return p, err
 	}
-	if env.ExternalCluster, err = j.attachCluster(ctx, store); err != nil {
+
+	started, err := j.installWorkloadProgram(ctx, &engineStore, secrets)
+	if err != nil {
+		return p, err
+	}
+	if env.ExternalNodes, err = j.attachCluster(ctx, store); err != nil {
 		return p, err
 	}
 	if j.needsComposeTrialStart(store) {
 		j.Schedule = "" // it is read after the trial, which may rename the nodes
 	}
 
-	run, err := engine.PrepareRun(ctx, j.Test, env)
-	if env.ExternalCluster == nil {
+	run, err := engine.PrepareRun(ctx, engineStore, j.Test, env)
+	if env.ExternalNodes == nil {
 		err = errors.Join(j.checkStartable(store), err)
 	}
 	if err != nil {
@@ -75,36 +77,19 @@ func (j Job) resolve(ctx context.Context) (p preparedJob, err error) {
 
 	started(run)
 	run.Options.Script, run.Options.Title, run.Options.Expected = j.Script, j.Title, j.Expected
+	run.Options.Repeat = cmp.Or(j.Repeat, Job{run.Test, j.Env}.CommandLine())
 	if run.Options.Repeat != "" {
 		run.Options.RepeatIn = j.RepeatIn
 	}
 
 	p = preparedJob{Run: run, job: j, store: store}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
-		terms.Settings, run.Env.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage
+		terms.Settings, run.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage
 	}
 	return p, nil
 }
 
-func (j Job) newEngineEnv(secrets secret.Set) engine.Env {
-	return engine.Env{
-		Faults:       j.Faults,
-		Secrets:      secrets,
-		ResultsDir:   j.Results,
-		KeepCluster:  j.Keep,
-		ProbeCache:   j.probeCacheOfStore(),
-		CrashPoints:  j.CrashPoints,
-		OnLeaderless: j.OnLeaderless,
-		OnPlanned:    j.Planned,
-		Progress:     j.Progress,
-		Journal:      j.Journal,
-		Logger:       j.Logger,
-		Note:         j.Note,
-		Command:      func(t engine.Test) string { return cmp.Or(j.Repeat, Job{t, j.Env}.CommandLine()) },
-	}
-}
-
-// probeCacheOfStore returns the part of [Env.ProbeCache] that is about the job's store, or nil.
+// probeCacheOfStore returns the part of [engine.Env.ProbeCache] that is about the job's store, or nil.
 func (j Job) probeCacheOfStore() *sync.Map {
 	if j.ProbeCache == nil {
 		return nil

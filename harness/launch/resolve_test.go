@@ -33,8 +33,8 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.useShell(j.shell(p.Env.ExternalCluster))
-		return p.Env.Store.Connect(p.Session), p.Env.ExternalCluster
+		p.useShell(j.shell(p.Env.ExternalNodes))
+		return p.Store.Connect(p.Session), p.Env.ExternalNodes
 	}
 	store, _ := connect()
 	if _, ok := store.(harness.Quiescer); ok {
@@ -83,7 +83,7 @@ func TestRepairCommandMustBeAbleToRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := p.checkRepairCanRun(j.shell(p.Env.ExternalCluster)); (err != nil) != wantRefusal {
+		if err := p.checkRepairCanRun(j.shell(p.Env.ExternalNodes)); (err != nil) != wantRefusal {
 			t.Errorf("--replica-repair %q: got %v, want a refusal: %t", flag, err, wantRefusal)
 		}
 	}

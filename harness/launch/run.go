@@ -2,9 +2,6 @@ package launch
 
 import (
 	"context"
-	"io"
-	"log/slog"
-	"sync"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/layout"
@@ -12,7 +9,6 @@ import (
 	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/nemesis/crashpoint"
 )
 
 // A Job is all that a run needs: the test, which the run's folder keeps, and what applies to one
@@ -22,22 +18,17 @@ type Job struct {
 	Env
 }
 
-// Env holds the parts of a run that an [engine.Test] cannot store. All are optional.
+// Env extends an [engine.Env] by what it takes to provide the store and its cluster. All fields are
+// optional. A job derives the Secrets from its test, and may share its ProbeCache with jobs of other
+// stores.
 type Env struct {
-	Hooks
-	Store         *target.Store   // replaces the test's target
-	ExternalNodes harness.Cluster // nodes that the calling program runs
-	Pods          harness.Cluster // the nodes that [Kubernetes] has provided
-	Kubernetes    Kubernetes      // without it, a run cannot use Kubernetes
-	Faults        []harness.Fault // if not nil, they replace the test's own
+	engine.Env
+	Store      *target.Store   // replaces the test's target
+	Pods       harness.Cluster // the nodes that [Kubernetes] has provided
+	Kubernetes Kubernetes      // without it, a run cannot use Kubernetes
 
-	Results          string // folder for results; empty: nothing is written
-	Keep             bool   // leave the cluster running
-	BuiltWithOverlay bool   // this program was built with the test's overlay, which a simulation needs
-	Program          string // how this program is called, for [Job.CommandLine]
-	// RepeatIn returns the command that repeats a run from its folder, in place of
-	// [Job.CommandLine].
-	RepeatIn func(dir string) string
+	BuiltWithOverlay bool             // this program was built with the test's overlay, which a simulation needs
+	Packets          func(wire.Tally) // receives the network statistics of a simulation
 	// ReferenceFlags are the flags that were given and that third-party stores lack.
 	ReferenceFlags []string
 
@@ -45,28 +36,18 @@ type Env struct {
 	// the clients idle during the faults, and only with AlwaysReport does a valid run get a report.
 	Series               *Series
 	NoLoad, AlwaysReport bool
-	// ProbeCache keeps what runs find out about their stores before the load.
-	ProbeCache   *sync.Map
-	CrashPoints  *crashpoint.Queue // see [engine.Env]
-	OnLeaderless func()            // likewise
-}
-
-// Hooks receive the progress of a run. All are optional.
-type Hooks struct {
-	Planned  func(p harness.Plan, dir string) // before anything starts
-	Progress func(p runner.Progress)          // about twice a second; never concurrently
-	Note     func(text string)                // reports setup steps, such as image builds
-	Logger   *slog.Logger                     // default discards
-	Journal  io.Writer                        // receives the lines of the history as they are written
-	Packets  func(wire.Tally)                 // simulation only: network statistics
 
 	// Script replaces the workload's operations and the random faults. It cannot run on Kubernetes.
 	Script runner.Script
-	// Repeat replaces [Job.CommandLine] in the run's plan and its report.
-	Repeat string
 	Title  string // what the run shows, in one sentence, for its report
 	// Expected lists the only kinds of anomaly that a control may show; empty: any kind.
 	Expected []string
+
+	Program string // how this program is called, for [Job.CommandLine]
+	Repeat  string // replaces [Job.CommandLine] in the run's plan and its report
+	// RepeatIn returns the command that repeats a run from its folder, in place of
+	// [Job.CommandLine].
+	RepeatIn func(dir string) string
 }
 
 // Run runs a test. [engine.ErrInvalid] and [runner.ErrRefused] mean that it did not start; any other
@@ -78,7 +59,7 @@ func Run(ctx context.Context, j Job) (harness.Result, error) {
 		return j.dispatchToKubernetes(ctx)
 	}
 
-	if j.usesReferenceStore() {
+	if !j.placeholderStore().Info().SharesClusters {
 		j.Series = nil
 	}
 	j.Placement = j.Series.unlessUsed(j.Placement)
@@ -119,7 +100,7 @@ type preparedJob struct {
 // execute does the run on its kind of cluster.
 func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 	switch {
-	case p.Env.ExternalCluster != nil:
+	case p.Env.ExternalNodes != nil:
 		return p.runOnExternalCluster(ctx)
 	case Simulated(p.Test.Cluster):
 		return p.simulate(ctx)

@@ -171,7 +171,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := prepareRun(t, suite.Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}, launch.Hooks{})
+		a, err := prepareRun(t, suite.Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}, launch.Env{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -291,7 +291,7 @@ func scheduleFile(t *testing.T, faults []harness.Fault) string {
 
 func runnerOptions(t *testing.T, k suite.Config) runner.Options {
 	t.Helper()
-	p, err := prepareRun(t, k, launch.Hooks{})
+	p, err := prepareRun(t, k, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +305,7 @@ func TestBitFlipsAreDetectedAndNothingIsLost(t *testing.T) {
 	res, err := run(t.Context(), suite.Config{
 		Workload: "cart", Nemesis: "disk=bit-flips", Cluster: "sim",
 		Seed: 1, Time: 15 * time.Second,
-	}, launch.Hooks{})
+	}, launch.Env{})
 	if err != nil || len(res.Faults) == 0 {
 		t.Fatalf("%v: %d faults, %+v; want some faults", err, len(res.Faults), res.Stats)
 	}

@@ -32,7 +32,7 @@ func TestScriptDecidesTheVerdictUnlessTheHarnessFails(t *testing.T) {
 		}
 
 		k := suite.Config{Cluster: "sim", Nodes: 3, Workload: "scenario", Nemesis: "pause", Results: t.TempDir()}
-		res, err := run(t.Context(), k, launch.Hooks{Script: script})
+		res, err := run(t.Context(), k, launch.Env{Script: script})
 		if res.Verdict != c.want || !strings.Contains(strings.Join(res.Reasons, "\n"), c.says) {
 			t.Errorf("%s: got %s: %q, %v; want %s and %q", name, res.Verdict, res.Reasons, err, c.want, c.says)
 		}

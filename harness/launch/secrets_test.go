@@ -47,7 +47,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 		Settings: "auth=digest,password=s3cret-set",
 		Time:     time.Second, Rate: 50, Results: filepath.Join(dir, "results"),
 	}
-	res, err := run(t.Context(), k, launch.Hooks{})
+	res, err := run(t.Context(), k, launch.Env{})
 	if err != nil || strings.Contains(fmt.Sprint(res), "s3cret") {
 		t.Fatalf("%v: %+v, want a result without the secret", err, res)
 	}
@@ -105,7 +105,7 @@ func TestSecretsThatScriptsPrintAreMasked(t *testing.T) {
 		Time: time.Second, Rate: 50, Results: filepath.Join(dir, "results"),
 		Flags: "replica-repair=./repair.sh&fault-time=100ms&gap-time=100ms",
 		Pace:  harness.TimeLimits{Settle: time.Second},
-	}, launch.Hooks{})
+	}, launch.Env{})
 
 	all := expectNoSecretIn(t, res.Dir)
 	for _, want := range []string{

@@ -17,7 +17,7 @@ func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 		res, err := run(t.Context(), suite.Config{
 			Cluster: "sim-grpc", Workload: "anything", Nemesis: faults, Seed: 1, Rate: 10,
 			Time: 20 * time.Second,
-		}, launch.Hooks{})
+		}, launch.Env{})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Errorf("%s: %v, %v; want a valid run", faults, res.Reasons, err)
 		}
@@ -45,7 +45,7 @@ func TestCorrectStorePassesMixesOfFaults(t *testing.T) {
 		},
 	} {
 		k.Cluster, k.Rate, k.Vary = "sim", 15, true
-		if res, err := run(t.Context(), k, launch.Hooks{}); err != nil || res.Verdict != harness.Valid {
+		if res, err := run(t.Context(), k, launch.Env{}); err != nil || res.Verdict != harness.Valid {
 			t.Errorf("%s: %v, %v; want a valid run", moment, res.Reasons, err)
 		}
 	}
@@ -56,7 +56,7 @@ func TestReplacementSurvivesRestoreOfNodeThatAcceptedIt(t *testing.T) {
 	res, err := run(t.Context(), suite.Config{
 		Cluster: "sim", Seed: 4586, Workload: "cart-deleted", Rate: 15, Time: 10 * time.Second, Vary: true,
 		Nemesis: "disk=rollback+wipe+backup+no-database+bad-manifest+full-all,partition,membership",
-	}, launch.Hooks{})
+	}, launch.Env{})
 
 	// The run is too short for one of the workload's required events.
 	if err != nil || res.Verdict != harness.Valid && !res.Thin {

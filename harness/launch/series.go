@@ -86,7 +86,7 @@ func (s *Series) prepareForLaterFaults(p preparedJob, c harness.Cluster) {
 			continue
 		}
 		if a, ok := n.(harness.TargetAware); ok {
-			a.SetTarget(p.Env.Store.Connect(p.Session))
+			a.SetTarget(p.Store.Connect(p.Session))
 		}
 		_ = n.Check(c) // the run that has this nemesis gets the error
 	}

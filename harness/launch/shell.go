@@ -25,7 +25,7 @@ func (j Job) shell(c harness.Cluster) engine.Shell {
 // works only on nodes that the run started.
 func (p preparedJob) useShell(shell engine.Shell) {
 	p.Session.Shell = shell
-	s, isThirdParty := p.Env.Store.(thirdparty.Store)
+	s, isThirdParty := p.Store.(thirdparty.Store)
 	if !isThirdParty {
 		return
 	}
@@ -46,7 +46,7 @@ func (p preparedJob) useShell(shell engine.Shell) {
 	case j.hasExternalNodes() && j.Nemesis == engine.AllNemeses && len(s.Admin.Hooks) > 0:
 		s.Admin.Withheld = errors.New("hooks may change data of nodes that the run did not start: name this nemesis")
 	}
-	p.Env.Store = s
+	p.Store = s
 }
 
 // checkRepairCanRun refuses a run whose repair command was written for a node that it cannot enter.

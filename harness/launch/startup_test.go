@@ -43,9 +43,9 @@ func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 					}
 					return works.Open(ctx, h)
 				})
-			_, err := runOn(t.Context(), m, suite.Config{
+			_, err := run(t.Context(), suite.Config{
 				Nemesis: "none", Time: time.Second / 2,
-			})
+			}, m)
 			if took := time.Since(began).Truncate(time.Second); took != c.takes ||
 				(err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("%s: after %v: %v, want %q after %v", c.says, took, err, c.want, c.takes)

@@ -26,8 +26,7 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 		for from, want := range map[string]string{second: second, empty: first} {
 			t.Chdir(from)
 			said := ""
-			hooks := launch.Hooks{Note: func(text string) { said = text }}
-			test, err := launch.LoadStoredTest(dir, p, launch.Env{Hooks: hooks})
+			test, err := launch.LoadStoredTest(dir, p, launch.Env{Note: func(text string) { said = text }})
 			if err != nil || strings.Contains(commandLine(test), first) != (want == first) ||
 				!strings.HasPrefix(said, "using the files of "+want) {
 				t.Errorf("%s from %s: %v, %q, %s; want the files of %s", client, from, err, said, commandLine(test), want)

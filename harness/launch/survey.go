@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/optional"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/failure"
@@ -123,15 +124,16 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 		return o, err
 	}
 
-	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
+	info := p.Store.Info()
+	o.Store = strings.TrimSpace(info.Name + " " + p.Options.Workload.Terms.Version)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.TimeLimits.Notice
 	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
-	o.EpisodeWorkloads, o.DataNodes = p.Env.Store.Info().ScriptWorkloads, len(episode.DataNodes(p.Nodes, p.Layout))
+	o.EpisodeWorkloads, o.DataNodes = info.ScriptWorkloads, len(episode.DataNodes(p.Nodes, p.Layout))
 	o.Programs, o.Diskless = thirdparty.IsProgram(p.store.Protocol), p.store.Diskless
-	o.CanAlternateFaults, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
+	o.CanAlternateFaults, o.Events = info.Recovery == runner.Observed, p.store.Crashes.Events
 
-	o.StartsNodes = !j.hasExternalNodes() && !j.usesReferenceStore()
+	o.StartsNodes = !j.hasExternalNodes() && info.SharesClusters
 	if o.StartsNodes {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 		o.Values = j.withStrongestValuesFirst(ctx, o.Values)
@@ -176,7 +178,7 @@ func (j Job) withStrongestValuesFirst(ctx context.Context, values map[string][]s
 // rulesOutStaleReads reports whether the store's model does that with a setting. If the setting is
 // refused, the run that has it will say so.
 func (j Job) rulesOutStaleReads(ctx context.Context, setting string) bool {
-	j.Settings, j.Nemesis, j.Hooks = append([]string{setting}, j.Settings...), engine.NoNemesis, Hooks{}
+	j.Settings, j.Nemesis, j.Note = append([]string{setting}, j.Settings...), engine.NoNemesis, nil
 	p, err := j.resolve(ctx)
 	if err != nil {
 		return false
@@ -222,7 +224,7 @@ func (j Job) supportedWorkloads(
 	all := j.placeholderStore().Info().Workloads()
 	var functions []string // a client may offer other functions for each workload, but a run has one set
 	check := func(workload string) error {
-		j.Workload, j.Nemesis, j.Hooks = workload, engine.NoNemesis, Hooks{}
+		j.Workload, j.Nemesis, j.Note = workload, engine.NoNemesis, nil
 		p, err := j.resolve(ctx)
 		if err != nil {
 			return err
@@ -356,7 +358,7 @@ func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (
 		}
 		if t := s.Test; f.Role != nil {
 			t.Nemesis = fault
-			if _, err := engine.PrepareRun(s.ctx, t, s.Env); err != nil {
+			if _, err := engine.PrepareRun(s.ctx, s.Store, t, s.Env); err != nil {
 				continue
 			}
 		}

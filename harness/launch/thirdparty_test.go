@@ -96,10 +96,10 @@ func wantRuns(t *testing.T, results string, dirs ...string) {
 // runLosingWrites returns the folder of a run that lost writes.
 func runLosingWrites(t *testing.T, m launch.Env) string {
 	t.Helper()
-	res, err := runOn(t.Context(), m, suite.Config{
+	res, err := run(t.Context(), suite.Config{
 		Nemesis: "pause", Seed: 4, Time: 30 * time.Second, Rate: 20,
 		Results: t.TempDir(),
-	})
+	}, m)
 	if n := len(res.Plan.Schedule); err != nil || res.Verdict != harness.Invalid || n < 3 {
 		t.Fatalf("got %s with %d faults, %v: %v; want invalid with at least 3", res.Verdict, n, err, res.Reasons)
 	}
@@ -191,7 +191,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
 
-	a, err := prepareRun(t, k, launch.Hooks{})
+	a, err := prepareRun(t, k, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -270,7 +270,7 @@ read none
 // test.
 func storeTestRun(t *testing.T, k suite.Config) (p harness.Plan, dir string) {
 	t.Helper()
-	a, err := prepareRun(t, k, launch.Hooks{})
+	a, err := prepareRun(t, k, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +278,7 @@ func storeTestRun(t *testing.T, k suite.Config) (p harness.Plan, dir string) {
 	o, w := a.Options, a.Options.Workload
 	p = harness.Plan{
 		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, Backend: a.Test.Cluster,
-		Target: a.Env.Store.Info().Name, Seed: o.Seed, Nodes: engine.NodeNames(a.Test.Nodes),
+		Target: a.Store.Info().Name, Seed: o.Seed, Nodes: engine.NodeNames(a.Test.Nodes),
 		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
 		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
 	}

@@ -58,7 +58,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		"our own store": {suite.Config{Target: harness.ReferenceStoreName}, harness.TimeLimits{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
-		a, err := prepareRun(t, c.k, launch.Hooks{})
+		a, err := prepareRun(t, c.k, launch.Env{})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -86,7 +86,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 	} {
 		noted := false
 		a, err := prepareRun(t, suite.Config{Target: store, NodesAt: threeNodes, Time: 12 * s},
-			launch.Hooks{Note: func(string) { noted = true }})
+			launch.Env{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
 		}
@@ -102,10 +102,10 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 func TestShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWriteLosingStore()
-		res, err := runOn(t.Context(), m, suite.Config{
+		res, err := run(t.Context(), suite.Config{
 			Nemesis: "pause=n2", Seed: 4, Rate: 20,
 			Pace: harness.TimeLimits{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
-		})
+		}, m)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -111,7 +111,7 @@ func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 		res, err := run(t.Context(), suite.Config{
 			Workload: "cart-deleted-full", Nemesis: "disk=bad-records", Cluster: "sim", Seed: seed,
 			Rate: 15, Vary: true,
-		}, launch.Hooks{})
+		}, launch.Env{})
 		if err != nil || res.Verdict != harness.Valid && !res.Thin {
 			t.Errorf("seed %d: %s: %v, %v; want a valid or thin run", seed, res.Verdict, res.Reasons, err)
 		}
@@ -129,7 +129,7 @@ func TestVeryShortRunsAreNotInvalid(t *testing.T) {
 	for seed, load := range map[uint64]time.Duration{5: time.Second, 7: time.Second, 25: time.Second / 10} {
 		res, err := run(t.Context(), suite.Config{
 			Workload: "register", Nemesis: "none", Cluster: "sim", Seed: seed, Time: load, Rate: 15, Vary: true,
-		}, launch.Hooks{})
+		}, launch.Env{})
 		if err != nil || res.Verdict == harness.Invalid {
 			t.Errorf("seed %d: got %s with %q and the error %v, want no violation", seed, res.Verdict, res.Reasons, err)
 		}
@@ -158,7 +158,7 @@ func TestClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	res, err := run(t.Context(), suite.Config{
 		Workload: "cart", Nemesis: "none", Cluster: "sim", Seed: seed, Time: 2 * time.Second,
 		Settings: "grown=true", Results: t.TempDir(),
-	}, launch.Hooks{})
+	}, launch.Env{})
 	if err != nil || res.Verdict != harness.Valid && !res.Thin {
 		t.Fatalf("seed %d: %s: %v, %v; want a valid or thin run", seed, res.Verdict, res.Reasons, err)
 	}

@@ -36,13 +36,13 @@ func RunControl(
 	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string,
 ) harness.Result {
 	ginkgo.GinkgoHelper()
-	k, hooks, run := prepare(ctx, lookup, Current(lookup), k)
+	k, env, run := prepare(ctx, lookup, Current(lookup), k)
 	j, err := suite.JobOf(k)
 	if err != nil {
 		ginkgo.Fail(err.Error())
 	}
-	j.Hooks, j.Kubernetes = hooks, kubernetesFromEnv(lookup)
-	j.Expected = kinds
+	j.Repeat, j.Title, j.Expected = env.Repeat, env.Title, kinds
+	j.Kubernetes = kubernetesFromEnv(lookup)
 
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
@@ -91,7 +91,7 @@ const (
 // prepare applies the settings to a test, or skips the spec if they do not suit it.
 func prepare(
 	ctx context.Context, lookup func(string) (string, bool), s Settings, k suite.Config,
-) (suite.Config, launch.Hooks, runEventPrinter) {
+) (suite.Config, launch.Env, runEventPrinter) {
 	ginkgo.GinkgoHelper()
 	s, warning := s.WithAvailableCluster(func() error { return docker.Reachable(ctx) })
 	simulated := launch.Simulated(s.Cluster)
@@ -131,7 +131,7 @@ func prepare(
 	title := strings.Replace(ginkgo.CurrentSpecReport().FullText(), k.Suite+": ", "", 1)
 	run.eventf("%s", title)
 	addHiddenEntry("run", run.run)
-	return k, launch.Hooks{Repeat: repeatCommand(lookup, s, k.Suite), Title: title}, run
+	return k, launch.Env{Repeat: repeatCommand(lookup, s, k.Suite), Title: title}, run
 }
 
 func hasLabel(label string) bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), label) }

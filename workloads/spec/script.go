@@ -26,7 +26,7 @@ func RunScript(
 	failOnInvalidSettings(err)
 	Needs("Docker or the simulation", s.Cluster != launch.KubernetesCluster)
 
-	prepared, hooks, run := prepare(ctx, lookup, s, k)
+	prepared, env, run := prepare(ctx, lookup, s, k)
 	prepared.Seed, prepared.Time, prepared.Rate = cmp.Or(k.Seed, prepared.Seed), k.Time, k.Rate
 	j, err := scenario.NewJob(prepared)
 	if err != nil {
@@ -36,8 +36,7 @@ func RunScript(
 		defer awaitNextGinkgoSeed()
 	}
 
-	j.Hooks = hooks
-	j.Script = script
+	j.Repeat, j.Title, j.Script = env.Repeat, env.Title, script
 	return runAndPrint(ctx, j, run)
 }
 

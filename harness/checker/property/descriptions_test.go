@@ -192,7 +192,7 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 		described.Protocol = thirdparty.NewDriverProtocol(terms.Abilities, store.open)
 
 		test := engine.Test{Workload: workload, Nemesis: "pause", Seed: 1, Rate: 30, Concurrency: 6, Time: 8 * s}
-		prepared, err := engine.PrepareRun(t.Context(), test, engine.Env{Store: described.Store})
+		prepared, err := engine.PrepareRun(t.Context(), described.Store, test, engine.Env{})
 		if err != nil {
 			t.Fatal(err)
 		}

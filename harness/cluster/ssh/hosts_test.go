@@ -307,11 +307,11 @@ func TestHosts(t *testing.T) {
 		res, err := launch.Run(t.Context(), launch.Job{Test: engine.Test{
 			Where:   harness.Where{SSH: hostList, SSHConfig: l.config, Target: targetFile},
 			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1,
-		}, Env: launch.Env{Results: t.TempDir(), Hooks: launch.Hooks{Progress: func(p runner.Progress) {
+		}, Env: launch.Env{Results: t.TempDir(), Progress: func(p runner.Progress) {
 			if p.Phase == harness.Load {
 				once.Do(func() { l.on(1, crashes) })
 			}
-		}}}})
+		}}})
 		if err != nil || !strings.Contains(res.Reasons[0], "crash freedom: n2 crashed by") {
 			t.Errorf("got %s, %v: %s; want a crash of n2", res.Verdict, err, res.Reasons)
 		}

@@ -237,10 +237,11 @@ func (a *app) startStoreAndCheckClient(ctx context.Context, j launch.Job, known 
 
 	note := func(text string) { fmt.Fprintln(a.err, plaintext.EscapeAndIndent("  "+text, "  | ")) }
 	var dir string
-	j.Hooks = launch.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
+	j.Note = note
+	j.Planned = func(p harness.Plan, folder string) {
 		dir = folder
 		note("waiting for " + p.Target)
-	}}
+	}
 
 	err = launch.WithClient(ctx, j,
 		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {

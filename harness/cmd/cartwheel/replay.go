@@ -44,9 +44,8 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
   cartwheel replay --cluster sim results/latest   # simulate a run that was in Docker`,
 		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			r.Hooks = launch.Hooks{Note: func(text string) {
-				a.progressf("  %s", text)
-			}, Logger: newLogger(a.err, a.verbose)}
+			r.Note = func(text string) { a.progressf("  %s", text) }
+			r.Logger = newLogger(a.err, a.verbose)
 			seed, isSeed := parseSeed(args[0])
 			for _, name := range ofSeed {
 				if !isSeed && c.Flags().Changed(name) {

@@ -196,17 +196,15 @@ func (a *app) runTest(c *cobra.Command, j launch.Job) error {
 	})
 
 	var printErr error
-	j.Hooks = launch.Hooks{
-		Planned: func(p harness.Plan, dir string) {
-			runDir.Store(dir)
-			printErr = interrupt.IgnoreClosedOutput(d.PrintAbove(func() error { return a.printPlan(p, dir) }))
-		},
-		Progress: progress.NewCallback(report.DescribeFault, note, func(line string, block ...string) {
-			d.Status("", line, block...)
-		}),
-		Note:   note,
-		Logger: newLogger(d, a.verbose),
+	j.Planned = func(p harness.Plan, dir string) {
+		runDir.Store(dir)
+		printErr = interrupt.IgnoreClosedOutput(d.PrintAbove(func() error { return a.printPlan(p, dir) }))
 	}
+	j.Progress = progress.NewCallback(report.DescribeFault, note, func(line string, block ...string) {
+		d.Status("", line, block...)
+	})
+	j.Note = note
+	j.Logger = newLogger(d, a.verbose)
 	res, err := launch.Run(ctx, j)
 
 	stopFollowing()

@@ -53,10 +53,10 @@ var (
 
 // Run is a [launch.Kubernetes].
 func (o *Options) Run(ctx context.Context, order launch.Order) (res harness.Result, err error) {
-	h := &order.Job.Hooks
-	h.Logger = cmp.Or(h.Logger, slog.New(slog.DiscardHandler))
-	if h.Note == nil {
-		h.Note = func(string) {}
+	env := &order.Job.Env
+	env.Logger = cmp.Or(env.Logger, slog.New(slog.DiscardHandler))
+	if env.Note == nil {
+		env.Note = func(string) {}
 	}
 
 	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, isNotRegularFile), o.Copy...))
@@ -75,7 +75,7 @@ func (o *Options) Run(ctx context.Context, order launch.Order) (res harness.Resu
 		return res, err
 	}
 
-	h.Note("starting pods with the label " + run.Selector())
+	env.Note("starting pods with the label " + run.Selector())
 	if err := c.Start(ctx); err != nil {
 		return res, err
 	}
@@ -114,7 +114,7 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 func (o *Options) prepareCluster(
 	ctx context.Context, run kube.Run, order launch.Order,
 ) (clusterWithClientPod, error) {
-	h := order.Job.Hooks
+	env := order.Job.Env
 	client, set, err := o.Connect(strings.Join(order.Job.Attach, ","))
 	if err != nil {
 		return nil, err
@@ -131,13 +131,13 @@ func (o *Options) prepareCluster(
 		return nil, fmt.Errorf("%w: %w", engine.ErrInvalid, err)
 	}
 
-	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context, client.Namespace))
-	tools, err := docker.ToolsImage(ctx, h.Logger)
+	env.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context, client.Namespace))
+	tools, err := docker.ToolsImage(ctx, env.Logger)
 	if err != nil {
 		return nil, err
 	}
 
-	pods := k8s.Options{Client: client, Run: run, Logger: h.Logger}
+	pods := k8s.Options{Client: client, Run: run, Logger: env.Logger}
 	if pods.Tools, err = client.ProgramImage(ctx, tools); err != nil {
 		return nil, err
 	}

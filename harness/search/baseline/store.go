@@ -37,7 +37,7 @@ type builtStore struct {
 
 // buildStore builds the images of the store that t describes.
 func buildStore(ctx context.Context, t engine.Test, note func(string)) (s builtStore, err error) {
-	store, image, err := launch.BuildStore(ctx, launch.Job{Test: t, Env: launch.Env{Hooks: launch.Hooks{Note: note}}})
+	store, image, err := launch.BuildStore(ctx, launch.Job{Test: t, Note: note})
 	if err != nil {
 		return s, err
 	}

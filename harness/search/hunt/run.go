@@ -175,12 +175,10 @@ func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
 	env := h.Job.Env
 	env.Results, env.Series, env.NoLoad = filepath.Join(h.Folder, runsFolder), &c.Series, r.Purpose == forStuckChange
 	env.AlwaysReport = failure.IsDegradation(r.About) && !r.OnBaseline
-	env.Hooks = launch.Hooks{
-		Journal:  a.observer,
-		Note:     a.observer.noteSetupStep,
-		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
-		Progress: func(p runner.Progress) { h.onProgress(a, p) },
-	}
+	env.Journal = a.observer
+	env.Note = a.observer.noteSetupStep
+	env.Planned = func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir }
+	env.Progress = func(p runner.Progress) { h.onProgress(a, p) }
 
 	mayBeAboutProbe := r.Purpose == forComparison && len(r.Faults) == 0
 	if !mayBeAboutProbe {

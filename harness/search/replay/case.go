@@ -41,7 +41,7 @@ func RunCase(ctx context.Context, file []byte, r Options) (harness.Result, error
 // validateSchedule validates a schedule that the user may have edited, or whose nodes may have
 // changed.
 func validateSchedule(ctx context.Context, r repro.Run, env launch.Env) error {
-	env.Hooks, env.Faults = launch.Hooks{}, append([]harness.Fault{}, r.Faults...)
+	env.Note, env.Logger, env.Faults = nil, nil, append([]harness.Fault{}, r.Faults...)
 	run, err := launch.Prepare(ctx, launch.Job{Test: r.Test, Env: env})
 	if err != nil {
 		return err

@@ -8,11 +8,12 @@ import (
 	"cartwheel/harness/suite"
 )
 
-func runConfig(ctx context.Context, k suite.Config, h launch.Hooks) (harness.Result, error) {
+func runConfig(ctx context.Context, k suite.Config, env launch.Env) (harness.Result, error) {
 	j, err := suite.JobOf(k)
 	if err != nil {
 		return harness.Result{}, err
 	}
-	j.Hooks = h
+	env.Results = j.Results
+	j.Env = env
 	return launch.Run(ctx, j)
 }

@@ -86,7 +86,7 @@ func Run(ctx context.Context, r Options) (Result, error) {
 	}
 
 	var got []byte
-	if out.Result, got, err = play(ctx, r.Results, r.Hooks); err != nil {
+	if out.Result, got, err = play(ctx, r.Env); err != nil {
 		return out, err
 	}
 	if ctx.Err() != nil && out.Inexact == "" {
@@ -96,7 +96,9 @@ func Run(ctx context.Context, r Options) (Result, error) {
 	out.Lines = bytes.Count(got, []byte("\n"))
 	out.Difference = Difference(want, got)
 	if out.Inexact == "" && out.Difference != "" {
-		_, again, err := play(ctx, "", launch.Hooks{})
+		silent := r.Env
+		silent.Results, silent.Note, silent.Logger = "", nil, nil
+		_, again, err := play(ctx, silent)
 		if err != nil {
 			return out, err
 		}
@@ -106,7 +108,7 @@ func Run(ctx context.Context, r Options) (Result, error) {
 }
 
 // A replayFunc repeats a run and returns its history as bytes.
-type replayFunc func(ctx context.Context, results string, h launch.Hooks) (harness.Result, []byte, error)
+type replayFunc func(ctx context.Context, env launch.Env) (harness.Result, []byte, error)
 
 // newReplayFunc returns a function that repeats the run of a folder, and the reason why the replay
 // need not be exact, if any.
@@ -135,8 +137,8 @@ func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, 
 		if err != nil {
 			return nil, "", err
 		}
-		return func(ctx context.Context, results string, _ launch.Hooks) (harness.Result, []byte, error) {
-			return replayCase(ctx, t, c, results)
+		return func(ctx context.Context, env launch.Env) (harness.Result, []byte, error) {
+			return replayCase(ctx, t, c, env.Results)
 		}, "", nil
 	}
 
@@ -164,10 +166,8 @@ func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, 
 		inexact = "its schedule was edited, so this is a different run"
 	}
 
-	return func(ctx context.Context, results string, h launch.Hooks) (harness.Result, []byte, error) {
+	return func(ctx context.Context, env launch.Env) (harness.Result, []byte, error) {
 		var got bytes.Buffer
-		env := r.Env
-		env.Hooks, env.Results = h, results
 		env.Journal = &got
 		res, err := launch.Run(ctx, launch.Job{Test: t, Env: env})
 		return res, got.Bytes(), err

@@ -66,7 +66,7 @@ func checkDeterministicHistory(t *testing.T, cluster string) {
 			runtime.GOMAXPROCS(procs)
 			var history bytes.Buffer
 			var got trace
-			if _, err := runConfig(t.Context(), configForSeed(cluster, seed), launch.Hooks{
+			if _, err := runConfig(t.Context(), configForSeed(cluster, seed), launch.Env{
 				Journal: &history,
 				Packets: func(p wire.Tally) {
 					got.packets = p
@@ -101,7 +101,7 @@ func TestRunsLeaveNoGoroutinesAndNoMemory(t *testing.T) {
 		t.Helper()
 		k := configForSeed([]string{sim.Backend, sim.BackendGRPC}[seed%2], seed)
 		k.Time = 3 * time.Second
-		if _, err := runConfig(t.Context(), k, launch.Hooks{}); err != nil {
+		if _, err := runConfig(t.Context(), k, launch.Env{}); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 	}

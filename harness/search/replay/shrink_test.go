@@ -27,7 +27,7 @@ func runWithStaleReads(t *testing.T, clusterKind string) string {
 	res, err := runConfig(t.Context(), suite.Config{
 		Workload: "register-weak", Cluster: clusterKind, Seed: 2, Time: 6 * time.Second, Rate: 12,
 		Nodes: 3, Concurrency: 4, Results: t.TempDir(),
-	}, launch.Hooks{})
+	}, launch.Env{})
 	if err != nil || res.Verdict != harness.Invalid {
 		t.Fatalf("got %s, %v: %v; want an invalid run", res.Verdict, err, res.Reasons)
 	}
@@ -155,7 +155,7 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 	valid, err := runConfig(t.Context(), suite.Config{
 		Workload: "cart", Nemesis: "none", Cluster: "sim",
 		Time: 2 * time.Second, Rate: 5, Results: t.TempDir(),
-	}, launch.Hooks{})
+	}, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +184,7 @@ func TestShrinkBeginsWithPrefixOfLongRun(t *testing.T) {
 	res, err := runConfig(t.Context(), suite.Config{
 		Workload: "register-weak", Cluster: sim.Backend, Seed: 2, Time: time.Minute, Rate: 6,
 		Nodes: 3, Concurrency: 4, Results: t.TempDir(),
-	}, launch.Hooks{})
+	}, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"cartwheel/harness"
-	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
@@ -149,11 +148,9 @@ func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	}
 	defer restore()
 
-	j.Hooks = launch.Hooks{
-		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables,
-			plaintext.ShellWord("^"+regexp.QuoteMeta(t.Name())+"$")),
-		Script: func(d *runner.Driver) ([]string, error) { return nil, s.Run(d, script) },
-	}
+	j.Repeat = fmt.Sprintf("%s go test -count=1 -run %s", variables,
+		plaintext.ShellWord("^"+regexp.QuoteMeta(t.Name())+"$"))
+	j.Script = func(d *runner.Driver) ([]string, error) { return nil, s.Run(d, script) }
 	res, err := scenario.Run(running, j)
 	switch {
 	case res.Verdict != harness.Valid:

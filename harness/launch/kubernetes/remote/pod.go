@@ -63,13 +63,11 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, fmt.Errorf("prepare the pod: %w", err)
 	}
 
-	// Hooks cannot return errors. If the connection is lost, the run is interrupted instead.
-	run.Hooks = launch.Hooks{
-		Note:     func(text string) { _ = controller.sendEvent(podEvent{Note: text}) },
-		Planned:  func(p harness.Plan, dir string) { _ = controller.sendEvent(podEvent{Plan: &p, Dir: dir}) },
-		Progress: func(p runner.Progress) { _ = controller.sendEvent(podEvent{Progress: &p}) },
-		Logger:   slog.New(slog.NewJSONHandler(logForwarder{controller}, nil)),
-	}
+	// These callbacks cannot return errors. If the connection is lost, the run is interrupted instead.
+	run.Note = func(text string) { _ = controller.sendEvent(podEvent{Note: text}) }
+	run.Planned = func(p harness.Plan, dir string) { _ = controller.sendEvent(podEvent{Plan: &p, Dir: dir}) }
+	run.Progress = func(p runner.Progress) { _ = controller.sendEvent(podEvent{Progress: &p}) }
+	run.Logger = slog.New(slog.NewJSONHandler(logForwarder{controller}, nil))
 
 	var journal bytes.Buffer // sent at the end, so that clients never wait for the connection
 	if job.Journal {

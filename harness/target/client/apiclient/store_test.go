@@ -303,7 +303,7 @@ func (s fakeStore) run(t *testing.T) (res harness.Result) {
 	test.Rate, test.Time, test.TimeLimits.Settle = 50, cmp.Or(test.Time, 5*time.Second), 3*time.Second
 
 	synctest.Test(t, func(t *testing.T) {
-		r, err := engine.PrepareRun(t.Context(), test, engine.Env{Store: store, Secrets: s.secrets, ResultsDir: s.dir})
+		r, err := engine.PrepareRun(t.Context(), store, test, engine.Env{Secrets: s.secrets, Results: s.dir})
 		if err != nil {
 			t.Fatal(err)
 		}
