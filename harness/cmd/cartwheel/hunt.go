@@ -83,7 +83,7 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 			} else if real {
 				return a.huntOnRealNodes(c.Context(), c.Flags(), &h)
 			}
-			if err := errors.Join(a.prepareSearch(c, s), h.validateAndSetDefaults(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c, s), h.validateAndSetDefaults(c.Flags(), true)); err != nil {
 				return err
 			}
 
@@ -151,11 +151,12 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 
 // validateAndSetDefaults refuses flags that do not go together, and sets defaults that depend on
 // other flags.
-func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
+func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet, isSimulated bool) error {
 	h.mergedElsewhere = f.Changed("part")
-	if !f.Changed("budget") {
+	if !f.Changed("budget") && (isSimulated || f.Changed("seeds")) {
 		h.Budget = 0
-	} else if !f.Changed("seeds") && h.Budget > 0 {
+	}
+	if !f.Changed("seeds") && h.Budget > 0 {
 		h.Seeds = seedsWithinBudget
 	}
 

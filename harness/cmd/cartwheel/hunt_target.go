@@ -88,7 +88,7 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 // huntOnRealNodes runs a hunt on real nodes.
 func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOptions) error {
 	o := h.onRealNodes
-	if err := errors.Join(h.validateAndSetDefaults(f), refuseZeroFlags(f, "budget")); err != nil {
+	if err := errors.Join(h.validateAndSetDefaults(f, false), refuseZeroFlags(f, "budget")); err != nil {
 		return err
 	}
 	if f.Changed("baseline") && o.Baseline == "" { // as from a variable that the job has not set
@@ -117,9 +117,6 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOpti
 	o.Results, o.Folder, o.Progressf = h.Results, h.Folder, a.progressf
 	if !f.Changed("shrink") {
 		o.Shrink = 1
-	}
-	if !f.Changed("seeds") {
-		o.Seeds = seedsWithinBudget
 	}
 	return a.runRealNodesHunt(ctx, &hunt.Hunt{Options: o}, *h)
 }

@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"cartwheel/harness/search/hunt/result"
 
 	"github.com/spf13/pflag"
 
@@ -113,6 +116,17 @@ func TestSimulatedSearchTakesAnySetting(t *testing.T) {
 		args := append(search, "--seeds", "1", "--time", "5s", "--workload", "cart", "--nemesis", "none")
 		expectOutput(t, append(args, "--set", "speed=9"), exitUsage, `no setting "speed"`)
 		expectOutput(t, append(args, "--set", "batch-keys=2", "--settle", "1m"), exitValid, "1 valid")
+	}
+}
+
+func TestHuntOnRealNodesHasTheDefaultBudgetUnlessItHasSeeds(t *testing.T) {
+	for flag, want := range map[string]time.Duration{"--fail-fast": 30 * time.Minute, "--seeds=1": 0} {
+		t.Run(flag, func(t *testing.T) {
+			expectOutput(t, append([]string{"hunt", flag}, inQueueProject(t, true)...), exitInvalid)
+			if r, err := result.Merge("results/latest", false); err != nil || r.Plan.Budget != want {
+				t.Errorf("got the budget %v, %v; want %v", r.Plan.Budget, err, want)
+			}
+		})
 	}
 }
 
