@@ -24,15 +24,7 @@ import (
 )
 
 func allCheckers() []harness.Checker {
-	var all []harness.Checker
-	for _, name := range Names() {
-		c, err := Named(name)
-		if err != nil {
-			panic(err)
-		}
-		all = append(all, c)
-	}
-	return all
+	return slices.SortedFunc(maps.Values(All()), func(a, b harness.Checker) int { return strings.Compare(a.Name(), b.Name()) })
 }
 
 func TestCanceledCheckIsUnknown(t *testing.T) {

@@ -51,21 +51,6 @@ type Claims struct {
 	forbidsAllAnomalies bool // treat every anomaly as a violation, so that tests see the explanations
 }
 
-// ClaimsOf returns the claims for requests to a store with the given number of replicas per key.
-// Quorums that are left to the store's defaults count as sloppy, even if strict ones were
-// requested.
-func ClaimsOf(read harness.ReadOptions, write harness.WriteOptions, copies int) Claims {
-	switch {
-	case !read.Strict || !write.Strict || read.R == 0 || write.W == 0:
-		return Claims{Mode: Sloppy}
-	case read.R+write.W <= copies:
-		return Claims{Mode: Weak}
-	case read.Repair == "blocking":
-		return Claims{Mode: WriteBack}
-	}
-	return Claims{Mode: Strict}
-}
-
 // Forbids reports whether an anomaly of this kind violates the claims. Other kinds are allowed, and
 // only measured. A kind that is not in the table is always a violation.
 func (c Claims) Forbids(kind string) bool {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
 )
 
@@ -103,8 +102,8 @@ func (g guarantee) describeForMode(m Mode) string {
 func TestGuaranteeTableIsConsistent(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, g := range guaranteeTable {
-		if _, err := Named(g.checker); err != nil {
-			t.Errorf("%s: %v", g.property, err)
+		if All()[g.checker] == nil {
+			t.Errorf("%s: there is no checker %q", g.property, g.checker)
 		}
 		for _, kind := range g.kinds {
 			if seen[kind] {
@@ -116,28 +115,6 @@ func TestGuaranteeTableIsConsistent(t *testing.T) {
 			if g.modes[Modes[i+1]] && !g.modes[m] {
 				t.Errorf("%s: promised by %s and not by %s", g.property, Modes[i+1], m)
 			}
-		}
-	}
-}
-
-func TestClaimsFollowFromQuorums(t *testing.T) {
-	for _, c := range []struct {
-		r, w   int
-		strict bool
-		repair string
-		want   Mode
-	}{
-		{2, 2, true, "blocking", WriteBack},
-		{2, 2, true, "", Strict},
-		{1, 3, true, "none", Strict},
-		{1, 2, true, "blocking", Weak},
-		{2, 2, false, "blocking", Sloppy},
-		{0, 2, true, "", Sloppy},
-	} {
-		got := ClaimsOf(harness.ReadOptions{R: c.r, Strict: c.strict, Repair: c.repair},
-			harness.WriteOptions{W: c.w, Strict: c.strict}, 3)
-		if got.Mode != c.want {
-			t.Errorf("R=%d W=%d strict=%t repair=%q: %s, want %s", c.r, c.w, c.strict, c.repair, got.Mode, c.want)
 		}
 	}
 }

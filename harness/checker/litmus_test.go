@@ -62,7 +62,7 @@ func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	for _, name := range Names() {
+	for name := range All() {
 		if !strings.Contains(string(page), "\n| `"+name+"` |") {
 			t.Errorf("docs/dev/CHECKERS.md says nothing of %s", name)
 		}
@@ -120,9 +120,9 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 
 func checkerNamed(t testing.TB, name string) harness.Checker {
 	t.Helper()
-	c, err := Named(name)
-	if err != nil {
-		t.Fatal(err)
+	c, ok := All()[name]
+	if !ok {
+		t.Fatalf("there is no checker %q", name)
 	}
 	if c.Name() != name {
 		t.Fatalf("checker %q calls itself %q", name, c.Name())
@@ -165,7 +165,7 @@ func TestLitmusScripts(t *testing.T) {
 			case "events":
 				for _, e := range []harness.Event{
 					event.Hinted(), event.SiblingsMerged(), event.MinorityAck(),
-					event.Repaired(), event.StaleRead(), event.SiblingsRead(), event.Forwarded(),
+					event.Repaired(), event.StaleRead(),
 					event.TombstoneCollected(), event.WrittenAfterCollection(),
 				} {
 					fmt.Fprintf(&out, "%-40s %d\n", e.Name, e.Count(h))

@@ -1,10 +1,6 @@
 package checker
 
 import (
-	"fmt"
-	"slices"
-	"strings"
-
 	"cartwheel/harness"
 	"cartwheel/harness/checker/availability"
 	"cartwheel/harness/checker/causality"
@@ -56,25 +52,13 @@ func newEventualCounterChecker() harness.Checker { return WithFinalReads(datatyp
 
 func newLinearizableChecker() harness.Checker { return register.Linearizable(register.Budget{}) }
 
-// Names lists the checkers that [Named] knows, sorted.
-func Names() []string {
-	names := make([]string, len(checkerTable))
-	for i, e := range checkerTable {
-		names[i] = e.name
-	}
-	slices.Sort(names)
-	return names
-}
-
-// Named returns a checker with its default budget and no claims about the store. The error for an
-// unknown name lists the known ones.
-func Named(name string) (harness.Checker, error) {
+// All returns the checkers by name, with their default budgets and no claims about the store.
+func All() map[string]harness.Checker {
+	all := make(map[string]harness.Checker)
 	for _, e := range checkerTable {
-		if e.name == name {
-			return withBasicGuarantees(e.build()), nil
-		}
+		all[e.name] = withBasicGuarantees(e.build())
 	}
-	return nil, fmt.Errorf("no checker %q: there are %s", name, strings.Join(Names(), ", "))
+	return all
 }
 
 // withBasicGuarantees configures a checker to enforce only what every Dynamo-style store

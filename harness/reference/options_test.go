@@ -48,11 +48,23 @@ func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 			t.Fatalf("%s%s: %+v and %+v, %v; want %+v and %+v",
 				w.Name, a, got.Read, got.Write, err, want.Read, want.Write)
 		}
-		was := checker.ClaimsOf(w.Read, w.Write, 3)
-		if is := checker.ClaimsOf(got.Read, got.Write, 3); was.Mode != checker.Sloppy && is != was {
-			t.Fatalf("%s has the claims %+v, and had %+v", got.Name, is, was)
+		if was, is := guaranteedMode(w), guaranteedMode(got); was != checker.Sloppy && is != was {
+			t.Fatalf("%s has the mode %s, and had %s", got.Name, is, was)
 		}
 	})
+}
+
+// guaranteedMode returns what the requests of a workload guarantee with three replicas of each key.
+func guaranteedMode(w harness.Workload) checker.Mode {
+	switch {
+	case !w.Read.Strict || !w.Write.Strict || w.Read.R == 0 || w.Write.W == 0:
+		return checker.Sloppy
+	case w.Read.R+w.Write.W <= 3:
+		return checker.Weak
+	case w.Read.Repair == "blocking":
+		return checker.WriteBack
+	}
+	return checker.Strict
 }
 
 func FuzzParseOptions(f *testing.F) {

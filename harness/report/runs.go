@@ -72,17 +72,6 @@ type runRow struct {
 	figures  []Figure
 }
 
-// ReadStoredResults returns the results of all runs in a results folder, newest first. A run whose
-// verdict file is damaged is unknown.
-func ReadStoredResults(results string) ([]harness.Result, error) {
-	var all []harness.Result
-	err := forEachRun(os.DirFS(results), func(_ string, res harness.Result) {
-		all = append(all, res)
-	})
-	slices.SortStableFunc(all, func(a, b harness.Result) int { return b.Started.Compare(a.Started) })
-	return all, err
-}
-
 // forEachRun calls yield for each run under results, with its folder. Runs that are in progress,
 // were killed or have a damaged verdict file are included as unknown.
 func forEachRun(results fs.FS, yield func(dir string, res harness.Result)) error {

@@ -23,7 +23,7 @@ func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
 	}
 
 	for _, file := range files {
-		s, err := Read(file)
+		s, err := Named(file)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -95,9 +95,6 @@ type targetFile struct {
 // ErrFile marks a file that does not describe a store.
 var ErrFile = errors.New("invalid target file")
 
-// Read returns the store that a file describes. Errors name the line and the field.
-func Read(name string) (Store, error) { return readTargetFile(name, "") }
-
 func readTargetFile(name, version string) (Store, error) {
 	data, err := yamlfile.ReadFile(name)
 	if err != nil {

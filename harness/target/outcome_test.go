@@ -73,10 +73,14 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		return fixedServer(t, "}}}", http("400 Bad Request", `{"__type":"com.amazonaws.dynamodb.v20120810#`+name+`"}`))
 	}
 
-	etcdAt := func(address string) harness.Client { return etcd.New(address, "register", false) }
+	etcdAt := func(address string) harness.Client {
+		return etcd.Open(etcd.Options{Address: address, Workload: "register"})
+	}
 	redisAt := func(address string) harness.Client { return redis.Open(address, redis.Options{IsRedis: true}) }
-	natsAt := func(address string) harness.Client { return nats.New(address, false) }
-	tarantoolAt := func(address string) harness.Client { return tarantool.New(address, "register") }
+	natsAt := func(address string) harness.Client { return nats.Open(nats.Options{Address: address}) }
+	tarantoolAt := func(address string) harness.Client {
+		return tarantool.Open(tarantool.Options{Address: address, Workload: "register"})
+	}
 	alternatorAt := func(address string) harness.Client {
 		return alternator.New(alternator.Options{Address: address})
 	}

@@ -237,11 +237,6 @@ func BackupToProto(node store.NodeID, b admin.Backup) *storepb.BackupReply {
 	return &storepb.BackupReply{Node: string(node), Dir: b.Dir, Bytes: uint64(b.SizeBytes)}
 }
 
-// BackupOf converts a reply of Backup.
-func BackupOf(r *storepb.BackupReply) admin.Backup {
-	return admin.Backup{Dir: r.GetDir(), SizeBytes: int64(r.GetBytes())}
-}
-
 // ArchiveToProto converts the description of an archive.
 func ArchiveToProto(node store.NodeID, c admin.Archive) *storepb.BackupReply {
 	return &storepb.BackupReply{

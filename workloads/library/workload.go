@@ -68,6 +68,3 @@ func checkers() []harness.Checker {
 	add("register-owners", true, checker.WithFinalReads(register.Register()), kindRegisters)
 	return all
 }
-
-// Workload returns "library" of [Presets].
-func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "library") }

@@ -131,6 +131,3 @@ func idleKeyReadEvent() harness.Event {
 		},
 	}
 }
-
-// Workload returns "register" of [Presets].
-func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "register") }

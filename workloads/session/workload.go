@@ -163,6 +163,3 @@ func countReplies(m *harness.Meta) (n int) {
 	}
 	return n
 }
-
-// Workload returns "session" of [Presets].
-func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "session") }

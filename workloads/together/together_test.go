@@ -18,7 +18,7 @@ import (
 
 func cartAndRegister(t *testing.T) harness.Workload {
 	t.Helper()
-	w, err := Workload(cart.Workload(), register.Workload())
+	w, err := Workload(cart.Workload(), preset("register"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -99,7 +99,7 @@ func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 		"duplicate":             {cart.Workload(), cart.Workload()},
 		"no anti-entropy":       {cart.Workload(), preset("mended")},
 		"library sessions":      {preset("session-library"), cart.Workload()},
-		"different hint limits": {preset("cart-full"), register.Workload(), preset("cart-deleted-full")},
+		"different hint limits": {preset("cart-full"), preset("register"), preset("cart-deleted-full")},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrIncompatible) {
 			t.Errorf("%s: got %v, want ErrApart", name, err)
@@ -108,7 +108,7 @@ func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 }
 
 func TestNodesGetTheSettingsOfAllParts(t *testing.T) {
-	w, err := Workload(preset("cart-routed"), register.Workload(), preset("cart-deleted-late"))
+	w, err := Workload(preset("cart-routed"), preset("register"), preset("cart-deleted-late"))
 	want := preset("cart-deleted-late").Store
 	if want.Routed = true; err != nil || w.Store != want {
 		t.Errorf("got %+v, %v, want %+v", w.Store, err, want)
@@ -143,7 +143,7 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 	}
 
 	for want, other := range map[harness.Verdict]harness.Workload{
-		harness.Invalid: register.Workload(), harness.Valid: preset("cart-deleted"),
+		harness.Invalid: preset("register"), harness.Valid: preset("cart-deleted"),
 	} {
 		w, err := Workload(cart.Workload(), other)
 		if err != nil {
@@ -159,5 +159,5 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 }
 
 func preset(name string) harness.Workload {
-	return workloads.MustFindPreset(append(cart.Presets(), session.Presets()...), name)
+	return workloads.MustFindPreset(slices.Concat(cart.Presets(), register.Presets(), session.Presets()), name)
 }

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/history/timeline"
 )
 
-// Kinds of anomalies that [Set] and [List] find, in addition to [LostElement].
+// Kinds of anomalies that the checkers of sets and lists find, in addition to [LostElement].
 const (
 	// PhantomElement is an element that a read returned, but that was never added, or only by an
 	// add that definitely failed.
@@ -32,23 +32,21 @@ const (
 	StaleList = "stale-list"
 )
 
-// Set checks keys that are sets, which clients add to ([harness.Add], or a put whose Action is
-// "add") and read whole. An element is known once its add is acknowledged or a read has returned
-// it. It is lost if a later read lacks it and no read after that returns it again. If it does
-// reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
-// checker.
-func Set() harness.Checker { return batch.NewChecker("set", setOptions{}.check) }
-
-// FreshSet is [Set] for stores that guarantee linearizable sets: a stale read is a violation too.
+// FreshSet checks sets (see [setOptions]) of stores that guarantee linearizable sets: a stale read
+// is a violation too.
 func FreshSet() harness.Checker { return batch.NewChecker("set", setOptions{fresh: true}.check) }
 
-// ConvergentSet is [Set] for histories whose convergence no other checker verifies. An acknowledged
+// ConvergentSet checks sets whose convergence no other checker verifies. An acknowledged
 // element is also lost if a node's last read in phase [harness.Final] lacks it.
 func ConvergentSet() harness.Checker {
 	return batch.NewChecker("set", setOptions{convergent: true}.check)
 }
 
-// setOptions select the further rules of [FreshSet] and [ConvergentSet].
+// setOptions check keys that are sets, which clients add to ([harness.Add], or a put whose Action is
+// "add") and read whole. An element is known once its add is acknowledged or a read has returned
+// it. It is lost if a later read lacks it and no read after that returns it again. If it does
+// reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
+// checker. The fields select the further rules of [FreshSet] and [ConvergentSet].
 type setOptions struct{ fresh, convergent bool }
 
 // A collection is a key that holds elements.

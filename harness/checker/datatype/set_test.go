@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/history/batch"
 )
 
 // plainHistory builds a sequential history. "add 1" is an acknowledged add, "add? 1" an
@@ -43,6 +44,8 @@ func plainHistory(t *testing.T, f string, words ...string) (h []harness.Op) {
 	}
 	return h
 }
+
+var basicSet = batch.NewChecker("set", setOptions{}.check)
 
 func TestSetsByOutcome(t *testing.T) {
 	for _, c := range []struct {
@@ -87,7 +90,7 @@ func TestSetsByOutcome(t *testing.T) {
 		{name: "added twice", words: []string{"add 1", "add 1", "read 1"}, verdict: harness.Unknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := Set().Check(t.Context(), plainHistory(t, harness.Add, c.words...))
+			f := basicSet.Check(t.Context(), plainHistory(t, harness.Add, c.words...))
 			if f.Verdict != c.verdict || c.kind != "" && f.Counts[c.kind] == 0 ||
 				c.figure != "" && f.Figures[c.figure] != c.want {
 				t.Errorf("got %s, %v, %v: %s; want %s with %q and %q = %v",
@@ -185,7 +188,7 @@ func TestFastAndSlowJudgesOfSetsAgree(t *testing.T) {
 	for range n {
 		h := randomSets(r)
 		want := len(lostElements(h))
-		if f := Set().Check(t.Context(), h); f.Counts[LostElement] != want ||
+		if f := basicSet.Check(t.Context(), h); f.Counts[LostElement] != want ||
 			f.Counts[PhantomElement]+f.Counts[FutureElement] > 0 {
 			t.Fatalf("want %d lost: %s\n%+v", want, f.Summary, h)
 		}

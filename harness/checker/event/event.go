@@ -191,33 +191,6 @@ func StaleRead() harness.Event {
 	}
 }
 
-// SiblingsRead is the event that a get returned two or more live siblings.
-func SiblingsRead() harness.Event {
-	return harness.Event{
-		Name:   "a read showed siblings",
-		PerKey: true,
-		Count: func(h []harness.Op) int {
-			return countCompletions(h, func(op harness.Op) bool {
-				return op.F == harness.Get && op.Kind == harness.OK && len(index.Live(op.Siblings)) > 1
-			})
-		},
-		Needs: func(p harness.Plan) bool { return p.Concurrency > 1 },
-	}
-}
-
-// Forwarded is the event that the contacted node forwarded a write to another coordinator.
-func Forwarded() harness.Event {
-	return harness.Event{
-		Name:   "a write was forwarded",
-		PerKey: true,
-		Count: func(h []harness.Op) int {
-			return countCompletions(h, func(op harness.Op) bool {
-				return op.IsWrite() && op.Kind == harness.OK && op.Meta != nil && op.Meta.Forwarded
-			})
-		},
-	}
-}
-
 // countCompletions counts the client completions that satisfy match.
 func countCompletions(h []harness.Op, match func(harness.Op) bool) int {
 	n := 0

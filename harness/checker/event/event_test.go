@@ -94,8 +94,6 @@ func TestEventsAreCountedFromResponseMetadata(t *testing.T) {
 			"a replica stale", Repaired(), get,
 			&harness.Meta{Replies: []harness.Reply{{Node: "n4", State: "stale"}}}, 0,
 		},
-		{"forwarded", Forwarded(), op, &harness.Meta{Forwarded: true}, 1},
-		{"not forwarded", Forwarded(), op, &harness.Meta{}, 0},
 	} {
 		c.op.Meta = c.meta
 		if got := c.event.Count([]harness.Op{c.op}); got != c.want {

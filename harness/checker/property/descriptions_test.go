@@ -174,7 +174,7 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	described, err := target.Read(path)
+	described, err := target.Named(path)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 func TestClaimsKeepTheirMeaning(t *testing.T) {
 	eachRelease(t, "claims.tar.gz", func(t *testing.T, path string) {
-		s, err := target.Read(filepath.Join(unpack(t, path), "store.yaml"))
+		s, err := target.Named(filepath.Join(unpack(t, path), "store.yaml"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -21,7 +21,7 @@ func TestTargetFilesOfProjectsKeepTheirMeaning(t *testing.T) {
 	eachRelease(t, "projects.tar.gz", func(t *testing.T, path string) {
 		dir := unpack(t, path)
 		read := func(name string) target.Store {
-			s, err := target.Read(filepath.Join(dir, name))
+			s, err := target.Named(filepath.Join(dir, name))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -18,7 +18,7 @@ func TestATargetFileAndItsClientWork(t *testing.T) {
 	eachRelease(t, "target.tar.gz", func(t *testing.T, path string) {
 		dir := unpack(t, path)
 		file := filepath.Join(dir, "store.yaml")
-		s, err := target.Read(file)
+		s, err := target.Named(file)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 
 func TestClaimsAboutZonesAndFieldsKeepTheirMeaning(t *testing.T) {
 	eachRelease(t, "nights.tar.gz", func(t *testing.T, path string) {
-		s, err := target.Read(filepath.Join(unpack(t, path), "zones.yaml"))
+		s, err := target.Named(filepath.Join(unpack(t, path), "zones.yaml"))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,6 +1,8 @@
 package label_test
 
 import (
+	"maps"
+	"slices"
 	"testing"
 
 	"cartwheel/harness"
@@ -10,7 +12,7 @@ import (
 )
 
 func TestEveryCheckerHasADisplayName(t *testing.T) {
-	for _, id := range append(checker.Names(), "lasting", "steady", "liveness") {
+	for _, id := range append(slices.Collect(maps.Keys(checker.All())), "lasting", "steady", "liveness") {
 		if label.CheckerNames[id] == "" {
 			t.Errorf("%s has no display name", id)
 		}

@@ -46,8 +46,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			}
 
 			spilled := batchtest.Spill(t, lines, 1)
-			for _, name := range checker.Names() {
-				c, _ := checker.Named(name)
+			for _, c := range checker.All() {
 				verdicts[batchtest.ExpectSameWhenSpilled(t, checker.Under(claims, c)[0], lines, spilled)]++
 			}
 			plan := harness.Plan{Backend: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}

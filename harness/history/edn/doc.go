@@ -1,7 +1,7 @@
 // Package edn reads and writes histories in Jepsen's format, EDN. With it, Knossos and Elle can
 // check our histories, and our checkers can check theirs.
 //
-// [Read] accepts history.edn, in which each operation is a map, and the printed lines of
+// [Load] accepts history.edn, in which each operation is a map, and the printed lines of
 // history.txt and jepsen.log. [LoadJSON] accepts the same fields in JSON. A [Shape] says what the
 // operations are:
 //

@@ -85,7 +85,7 @@ func TestFunctionsAndValues(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ops, _, err := Read(strings.NewReader(c.in), c.o)
+			ops, _, err := readAll(strings.NewReader(c.in), c.o)
 			if err != nil || len(ops) != 2 {
 				t.Fatalf("got %v, %v; want 2 operations", ops, err)
 			}
@@ -109,12 +109,12 @@ func TestErrorsNameTheirLine(t *testing.T) {
 		{"two micro-operations", line(0, "invoke", "txn", "[[:r 1 nil] [:r 2 nil]]") + good, "one micro-operation"},
 		{"no process", "{:type :invoke, :f :read}\n" + good, "process is missing"},
 	} {
-		if _, _, err := Read(strings.NewReader(c.in), Options{}); err == nil || !strings.Contains(err.Error(), c.want) {
+		if _, _, err := readAll(strings.NewReader(c.in), Options{}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}
 	}
 
-	if _, _, err := Read(strings.NewReader(good), Options{Independent: true}); err == nil ||
+	if _, _, err := readAll(strings.NewReader(good), Options{Independent: true}); err == nil ||
 		!strings.Contains(err.Error(), "[key value]") {
 		t.Errorf("a value without a key: %v", err)
 	}
@@ -124,7 +124,7 @@ func TestCommentsAndNemesisLinesAreSkipped(t *testing.T) {
 	in := "[" + line(0, "invoke", "read", "nil") +
 		"; a comment\n\n{:process :nemesis, :type :info, :f :start, :value nil}\n" +
 		"#jepsen.history.Op{:process 0, :type :ok, :f :read, :value 1, :time 77, :error nil, :more {:x 1}}]\n{:process 0, :ty"
-	ops, notes, err := Read(strings.NewReader(in), Options{})
+	ops, notes, err := readAll(strings.NewReader(in), Options{})
 	if err != nil || len(ops) != 2 || ops[1].Time != 77 || ops[1].Error != "" {
 		t.Fatalf("got %+v, %v; want 2 operations, the second at time 77 and without an error", ops, err)
 	}
@@ -196,7 +196,7 @@ func TestReadInvertsWrite(t *testing.T) {
 		}
 
 		lists := slices.ContainsFunc(ops, func(op harness.Op) bool { return op.F == harness.Append })
-		got, notes, err := Read(&b, Options{Independent: keys && !lists})
+		got, notes, err := readAll(&b, Options{Independent: keys && !lists})
 		if err != nil || len(notes) > 0 {
 			t.Fatalf("got notes %v and error %v, want neither, for\n%s", notes, err, b.String())
 		}
@@ -303,7 +303,7 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte(line(0, "invoke", "cas", "[1 2]")))
 	f.Add([]byte("[#jepsen.history.Op{:process 0}]"))
 	f.Fuzz(func(_ *testing.T, b []byte) {
-		_, _, _ = Read(bytes.NewReader(b), Options{})
-		_, _, _ = Read(bytes.NewReader(b), Options{Independent: true})
+		_, _, _ = readAll(bytes.NewReader(b), Options{})
+		_, _, _ = readAll(bytes.NewReader(b), Options{Independent: true})
 	})
 }

@@ -128,7 +128,7 @@ func TestNestedValuesStaySmall(t *testing.T) {
 		t.Errorf("%d brackets became %d bytes, %v; want at most 4 bytes a bracket", history.DepthMax, len(s), err)
 	}
 	all := slices.Concat([]byte("{:process 0, :type :invoke, :f :write, :value "), nested(1<<20))
-	if _, _, err := Read(bytes.NewReader(all), Options{}); !errors.Is(err, history.ErrTooDeep) {
+	if _, _, err := readAll(bytes.NewReader(all), Options{}); !errors.Is(err, history.ErrTooDeep) {
 		t.Errorf("got %v, want ErrTooDeep", err)
 	}
 }

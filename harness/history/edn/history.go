@@ -124,9 +124,13 @@ func hasIndependentKeys(all *packedRecords) (found bool) {
 	return found
 }
 
-// ForEach calls yield with each operation that [Read] would return, and returns the same notes. An
-// operation is valid only during the call. An error from yield ends the iteration, and is returned
-// with the number of the line.
+// ForEach calls yield with each operation of a client. An operation is valid only during the call.
+// An error from yield ends the iteration, and is returned with the number of the line. Operations of
+// the nemesis and an incomplete last one are left out; notes says so.
+//
+// Operations keep their :index if it grows from one to the next; otherwise the index is the
+// position in the file, from 0, as in jepsen.history. Their times are those of the file, if it has
+// any.
 func (h *History) ForEach(yield func(*harness.Op) error) (notes []string, err error) {
 	p := h.newParser()
 	var op harness.Op // a copy, which yield may change
@@ -173,21 +177,4 @@ func (p *parser) conversionNotes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamedProcess))
 	}
 	return notes
-}
-
-// collectOps returns all operations of a history, unless loading it has failed.
-func collectOps(h *History, loadErr error) (ops []harness.Op, notes []string, err error) {
-	if loadErr != nil {
-		return nil, nil, loadErr
-	}
-
-	ops = make([]harness.Op, 0, h.records.count)
-	notes, err = h.ForEach(func(op *harness.Op) error {
-		ops = append(ops, *op)
-		return nil
-	})
-	if err != nil {
-		return nil, notes, err
-	}
-	return ops, notes, nil
 }

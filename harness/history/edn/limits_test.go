@@ -49,7 +49,7 @@ func TestEveryFormatRefusesAnEndlessOperation(t *testing.T) {
 		return
 	}
 
-	asEDN := func(r io.Reader) error { _, _, err := Read(r, Options{}); return err }
+	asEDN := func(r io.Reader) error { _, _, err := readAll(r, Options{}); return err }
 	asJSON := func(r io.Reader) error { _, _, err := collectOps(LoadJSON(r, Options{})); return err }
 	ours := func(r io.Reader) error { _, err := history.ReadValues(r); return err }
 	const write = "{:process 0 :type :invoke :f :write :value "

@@ -20,7 +20,7 @@ import (
 // Options of a reader.
 type Options struct {
 	// Independent says that values are [key value] pairs, as Jepsen's independent generators write
-	// them. Read detects them without this option if a read is invoked with [key nil].
+	// them. Load detects them without this option if a read is invoked with [key nil].
 	Independent bool
 	Shape       Shape
 	// Sessions matters for transactions without invocations. It keeps the order of each process's
@@ -34,7 +34,7 @@ type Options struct {
 const HeadBytes = 64 << 10
 
 // Is reports whether the beginning of a file looks like one of Jepsen's histories rather than JSON
-// lines. [Read] also reads a log whose first operation comes later.
+// lines. [Load] also reads a log whose first operation comes later.
 func Is(head []byte) bool {
 	head = bytes.TrimPrefix(head, []byte(history.ByteOrderMark))
 	if isTextHistoryOrLog(head) {
@@ -47,18 +47,8 @@ func Is(head []byte) bool {
 		bytes.HasPrefix(head, []byte("{")) && bytes.HasPrefix(bytes.TrimLeft(head[1:], " \t\r\n,"), []byte(":"))
 }
 
-// Read returns the client operations of a history. An error names the line. Operations of the
-// nemesis and an incomplete last one are left out; notes says so. No operation may exceed
-// [history.LineMax] or [history.DepthMax].
-//
-// Operations keep their :index if it grows from one to the next; otherwise the index is the
-// position in the file, from 0, as in jepsen.history. Their times are those of the file, if it has
-// any.
-func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
-	return collectOps(Load(r, o))
-}
-
-// Load is [Read] for a long history. It leaves the conversion of operations to [History.ForEach].
+// Load reads a history, and leaves the conversion of its operations to [History.ForEach]. An error
+// names the line. No operation may exceed [history.LineMax] or [history.DepthMax].
 func Load(r io.Reader, o Options) (*History, error) {
 	in := bufio.NewReaderSize(r, HeadBytes)
 	head, err := in.Peek(HeadBytes)

@@ -39,7 +39,7 @@ func TestTransactionsSurviveWritingAndReading(t *testing.T) {
 		}
 
 		written := text.String()
-		h, _, err := Read(&text, Options{Shape: Transactions})
+		h, _, err := readAll(&text, Options{Shape: Transactions})
 		if err != nil || len(h) != 2 || !bytes.Equal(h[0].Args, args) ||
 			!bytes.Equal(h[1].Result, args) || strings.Contains(written, `["r" `) {
 			t.Fatalf("seed %d: %s became %s and then %+v, %v; want it unchanged", seed, args, written, h, err)
@@ -54,7 +54,7 @@ func TestOnlySeveralStepsMakeAHistoryTransactional(t *testing.T) {
 		"[7 [[:append 1 2] [:r 3 nil]]]": "txn [7/1 7/3]",
 	} {
 		text := "{:type :invoke :process 0 :f :txn :value " + value + "}"
-		h, _, err := Read(strings.NewReader(text), Options{Shape: AnyShape})
+		h, _, err := readAll(strings.NewReader(text), Options{Shape: AnyShape})
 		if err != nil || fmt.Sprint(h[0].F, " ", h[0].AllKeys()) != want {
 			t.Errorf("%s: got %+v, %v; want %s", value, h, err, want)
 		}
@@ -69,7 +69,7 @@ func FuzzTransactions(f *testing.F) {
 		text := fmt.Sprintf("{:type :invoke :process 0 :f %[1]s :value %[2]s}\n"+
 			"{:type :ok :process 0 :f %[1]s :value %[2]s}", function, value)
 		for _, shape := range []Shape{Transactions, AnyShape, Bank} {
-			h, _, _ := Read(strings.NewReader(text), Options{Shape: shape})
+			h, _, _ := readAll(strings.NewReader(text), Options{Shape: shape})
 			for _, op := range h {
 				if op.Args != nil && !json.Valid(op.Args) || op.Result != nil && !json.Valid(op.Result) {
 					t.Errorf("got %s and %s, want valid JSON", op.Args, op.Result)

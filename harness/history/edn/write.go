@@ -22,7 +22,7 @@ import (
 //
 // Knossos ignores a read of nil. So if a read found no value, the register begins with a write of
 // :absent, and the read returns :absent. In a history of several keys the read returns nil and has
-// the field :absent, which only [Read] understands.
+// the field :absent, which only [Load] understands.
 //
 // It returns an error for what the format cannot express: deletes, and answers with several
 // siblings.

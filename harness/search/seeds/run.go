@@ -102,15 +102,6 @@ type Summary struct {
 	Seeds    int
 	Ends     map[End]int
 	Rechecks int // seeds that ran twice
-	Took     time.Duration
-}
-
-// PerMinute is how many seeds ran in a minute of real time.
-func (s Summary) PerMinute() float64 {
-	if s.Took <= 0 {
-		return 0
-	}
-	return float64(s.Seeds) / s.Took.Minutes()
 }
 
 // Run runs the seeds, and returns when all workers have exited. An error means that workers could
@@ -122,7 +113,7 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	}
 
 	p := &workerPool{opts: o, idle: make(chan *worker, o.Workers)}
-	sum, begin := Summary{Ends: map[End]int{}}, time.Now()
+	sum := Summary{Ends: map[End]int{}}
 	err := campaign.FixedPool(o.Workers, p.run)(ctx, o.tasks, func(out Outcome) bool {
 		sum.Seeds++
 		sum.Ends[out.End]++
@@ -137,7 +128,6 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		w.close()
 	}
 
-	sum.Took = time.Since(begin)
 	if err != nil {
 		return sum, fmt.Errorf("run seeds: %w", err)
 	}

@@ -158,8 +158,8 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 			t.Errorf("%d seeds %s, want %d", sum.Ends[end], end, n)
 		}
 	}
-	if sum.Rechecks != 16 || sum.PerMinute() <= 0 {
-		t.Errorf("%d rechecks, %v a minute; want 16 and a positive rate", sum.Rechecks, sum.PerMinute())
+	if sum.Rechecks != 16 {
+		t.Errorf("got %d rechecks, want 16", sum.Rechecks)
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package rules is the conformance test for client programs: it checks that they follow the
 // protocol of package bridge.
 //
-// [Try] uses a live node, and reports one rule after the other. It uses new keys and deletes them
+// [Claims.Try] uses a live node, and reports one rule after the other. It uses new keys and deletes them
 // at the end.
 //
 // The worst mistake of a client is to report success or failure for an indeterminate write. To

@@ -239,7 +239,7 @@ func TestUnreachableStoreIsReported(t *testing.T) {
 	}
 	told := 0
 	o := bridge.Options{Command: []string{"testdata/full.py"}, Env: []string{python}}
-	err = Try(t.Context(), o, bridge.Hello{Node: "n1", Address: nowhere}, func(Result) { told++ })
+	err = Claims{}.Try(t.Context(), o, bridge.Hello{Node: "n1", Address: nowhere}, func(Result) { told++ })
 	if !errors.Is(err, ErrNoStore) || told != 4 {
 		t.Errorf("got %v after %d rules, want ErrNoStore after 4", err, told)
 	}

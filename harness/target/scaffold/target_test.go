@@ -34,7 +34,7 @@ var nodeField = regexp.MustCompile(
 // number of each unfilled line.
 func readFilledIn(t *testing.T, r Result) (stores.Store, error) {
 	t.Helper()
-	_, refusalErr := stores.Read(r.Target)
+	_, refusalErr := stores.Named(r.Target)
 	for _, line := range r.Unfilled {
 		if want := fmt.Sprintf("line %d: ", line.Number); !strings.Contains(fmt.Sprint(refusalErr), want) {
 			t.Errorf("got %v, want a refusal of %q", refusalErr, want+line.Field)
@@ -48,7 +48,7 @@ func readFilledIn(t *testing.T, r Result) (stores.Store, error) {
 	if err := os.WriteFile(r.Target, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return stores.Read(r.Target)
+	return stores.Named(r.Target)
 }
 
 func TestInitListsTheLinesThatAreLeft(t *testing.T) {

@@ -45,7 +45,3 @@ func blockedStacks() string {
 	}
 	return out.String()
 }
-
-// WaitUntilIdle waits until all other goroutines in the caller's bubble are blocked, so that
-// everything due at this instant has happened. Only one goroutine may call it at a time.
-func WaitUntilIdle() { synctest.Wait() }

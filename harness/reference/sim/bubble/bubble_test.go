@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -23,14 +24,13 @@ func TestTimeIsVirtual(t *testing.T) {
 	}
 }
 
-func TestSettleWaitsForOtherGoroutines(t *testing.T) {
+func TestSleepInABubbleWaitsForOtherGoroutines(t *testing.T) {
 	done := false
 	if err := Run(func() {
 		c := make(chan struct{})
 		time.AfterFunc(time.Second, func() { close(c) })
 		time.AfterFunc(time.Second, func() { <-c; done = true })
-		time.Sleep(time.Second)
-		WaitUntilIdle()
+		synctest.Sleep(time.Second)
 		if !done {
 			panic("others were still to run")
 		}

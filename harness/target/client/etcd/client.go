@@ -26,20 +26,15 @@ func Abilities() harness.Abilities {
 		txn.Functions(), []string{harness.GetLocal, harness.Scan, harness.PutIfAbsent})}
 }
 
-// New returns a client of the member at an address. With serializable set, reads come from the
-// member's own copy, which may be old. The workload says whether Add changes a "counter" or a set.
-func New(address, workload string, serializable bool) harness.Client {
-	return Open(Options{Address: address, Workload: workload, Serializable: serializable})
-}
-
-// Options configure a client, see [New]. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
-	Address, Workload string
-	Serializable      bool
-	Login             login.Login
+	Address      string
+	Workload     string // says whether Add changes a "counter" or a set
+	Serializable bool   // reads come from the member's own copy, which may be old
+	Login        login.Login
 }
 
-// Open is [New] with a login.
+// Open returns a client of a member.
 func Open(o Options) harness.Client {
 	return &client{
 		http:         login.NoRedirectClient(authenticatingTransport(o.Login.Transport(), o.Address, o.Login)),
@@ -287,13 +282,6 @@ func (c *client) call(ctx context.Context, what string, request any) (a response
 		return a, fmt.Errorf("status %s: %w", response.Status, err)
 	}
 	return a, nil
-}
-
-// IsLeader reports whether the member at an address is the leader.
-func IsLeader(ctx context.Context, address string) (leads bool, err error) {
-	c := New(address, "", false).(*client)
-	defer func() { err = errors.Join(err, c.Close()) }()
-	return c.Leads(ctx)
 }
 
 func (c *client) Leads(ctx context.Context) (bool, error) {

@@ -29,20 +29,14 @@ func Abilities() harness.Abilities {
 	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.CAS}}
 }
 
-// New returns a client of the server at an address. It connects with the first request. With direct
-// set, reads may come from a follower.
-func New(address string, direct bool) harness.Client {
-	return Open(Options{Address: address, Direct: direct})
-}
-
-// Options configure a client, see [New]. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
 	Address string
-	Direct  bool
+	Direct  bool // reads may come from a follower
 	Login   login.Login
 }
 
-// Open is [New] with a login.
+// Open returns a client of a server. It connects with the first request.
 func Open(o Options) harness.Client { return &client{o: o} }
 
 type client struct {
@@ -213,13 +207,6 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 		c.conn.Close()
 	}
 	return reply, err
-}
-
-// IsLeader reports whether the server at an address leads the bucket's stream.
-func IsLeader(ctx context.Context, address string) (leads bool, err error) {
-	c := &client{o: Options{Address: address}}
-	defer func() { err = errors.Join(err, c.Close()) }()
-	return c.Leads(ctx)
 }
 
 func (c *client) Leads(ctx context.Context) (bool, error) {

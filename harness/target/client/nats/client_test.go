@@ -123,9 +123,10 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 		{"delete", answers{purge: {"", `{"success":true}`}}, false, remove, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client := New(startFakeServer(t, func(subject string) (string, string) {
+			address := startFakeServer(t, func(subject string) (string, string) {
 				return c.answers[subject][0], c.answers[subject][1]
-			}), c.direct)
+			})
+			client := Open(Options{Address: address, Direct: c.direct})
 			defer func() { _ = client.Close() }()
 
 			r, err := c.do(client)
@@ -150,12 +151,13 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 
 func TestClientReconnects(t *testing.T) {
 	var calls atomic.Int32 // each connection has a goroutine of its own
-	c := New(startFakeServer(t, func(string) (string, string) {
+	address := startFakeServer(t, func(string) (string, string) {
 		if calls.Add(1) == 1 {
 			return "", ""
 		}
 		return "", `{"message":{"seq":1,"data":"dg=="}}`
-	}), false)
+	})
+	c := Open(Options{Address: address})
 	defer func() { _ = c.Close() }()
 
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

@@ -23,21 +23,15 @@ func Abilities() harness.Abilities {
 	}
 }
 
-// New returns a client of the proxy server at host:port. With newest set, a get asks all replicas.
-// It connects with the first request.
-func New(address string, newest bool) harness.Client {
-	return Open(Options{Address: address, Newest: newest})
-}
-
-// Options configure a client, see [New]. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
 	Address string
 	Account string // default AUTH_cartwheel
-	Newest  bool
+	Newest  bool   // a get asks all replicas
 	Login   login.Login
 }
 
-// Open is [New] with a login.
+// Open returns a client of a proxy server. It connects with the first request.
 func Open(o Options) harness.Client {
 	c := &client{
 		node:      httpjson.New(o.Address, o.Login.HTTP(nil, o.loginScheme())),

@@ -41,7 +41,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 			}))
 			defer node.Close()
 			op := harness.Op{F: c.f, Key: "k", ReadOnly: c.f == harness.GetLocal}
-			op = harness.Perform(t.Context(), New(node.Listener.Addr().String(), false), op,
+			op = harness.Perform(t.Context(), Open(Options{Address: node.Listener.Addr().String()}), op,
 				harness.ReadOptions{}, harness.WriteOptions{})
 			if op.Kind != c.ends || len(op.Siblings) != c.shows {
 				t.Errorf("got %s (%s) with %v, want %s with %d siblings",

@@ -27,19 +27,14 @@ func Abilities() harness.Abilities {
 	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.Add}}
 }
 
-// New returns a client of the node at an address. It connects with the first request. The workload
-// decides the space of all keys: "set" and "counter" have their own.
-func New(address, workload string) harness.Client {
-	return Open(Options{Address: address, Workload: workload})
-}
-
-// Options configure a client, see [New]. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
-	Address, Workload string
-	Login             login.Login // default: the user guest
+	Address  string
+	Workload string      // decides the space of all keys: "set" and "counter" have their own
+	Login    login.Login // default: the user guest
 }
 
-// Open is [New] with a login.
+// Open returns a client of a node. It connects with the first request.
 func Open(o Options) harness.Client {
 	c := &client{o: o, space: valuesSpace}
 	switch o.Workload {

@@ -25,26 +25,16 @@ func Abilities() harness.Abilities {
 	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.GetLocal}}
 }
 
-// New returns a client of the node at host:port. The level of its reads and writes is "one",
-// "quorum" (default) or "all". It connects with the first request.
-func New(address, level string) harness.Client {
-	return NewNamed(address, level, "")
-}
-
-// NewNamed is like [New], and also takes the node's CLUSTER_HOSTNAME, which local reads need.
-func NewNamed(address, level string, name harness.NodeID) harness.Client {
-	return Open(Options{Address: address, Level: level, Name: name})
-}
-
-// Options configure a client, see [NewNamed]. Address is required.
+// Options configure a client. Address is required.
 type Options struct {
-	Address, Level string
-	Name           harness.NodeID
-	Login          login.Login // its token is an API key
-	Listed         bool        // puts set the property "key", which scans need
+	Address string
+	Level   string         // of reads and writes: "one", "quorum" (default) or "all"
+	Name    harness.NodeID // the node's CLUSTER_HOSTNAME, which local reads need
+	Login   login.Login    // its token is an API key
+	Listed  bool           // puts set the property "key", which scans need
 }
 
-// Open is [NewNamed] with a login.
+// Open returns a client of a node. It connects with the first request.
 func Open(o Options) harness.Client {
 	level := strings.ToUpper(cmp.Or(o.Level, "quorum"))
 	return &client{

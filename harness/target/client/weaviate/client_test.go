@@ -61,7 +61,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 			}))
 			defer node.Close()
 
-			op := harness.Perform(t.Context(), New(node.Listener.Addr().String(), "all"),
+			op := harness.Perform(t.Context(), Open(Options{Address: node.Listener.Addr().String(), Level: "all"}),
 				harness.Op{F: c.f, Key: "k"}, harness.ReadOptions{}, harness.WriteOptions{})
 			value := ""
 			for _, s := range op.Siblings {

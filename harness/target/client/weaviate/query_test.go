@@ -47,7 +47,7 @@ func TestOwnersAndListings(t *testing.T) {
 				_, _ = io.WriteString(w, c.answer)
 			}))
 			defer node.Close()
-			got, err := New(node.Listener.Addr().String(), "").(harness.Doer).Do(t.Context(), c.op)
+			got, err := Open(Options{Address: node.Listener.Addr().String()}).(harness.Doer).Do(t.Context(), c.op)
 			if !reflect.DeepEqual(got, c.want) || (err != nil) != reflect.DeepEqual(c.want, failure) {
 				t.Errorf("got %+v, %v; want %+v", got, err, c.want)
 			}
