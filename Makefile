@@ -119,7 +119,7 @@ test/ties: go ## simulate SEEDS runs with simultaneous messages, under the race 
 .PHONY: test/checkers
 test/checkers: go ## compare the checkers with naive ones and Porcupine on SEEDS random histories
 	CARTWHEEL_FUZZ_CHECK=$(or $(SEEDS),1000000) go test ./harness/checker/... \
-		-count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
+		-count=1 $(unlimited) -v -run 'CheckersOf[A-Za-z]+Agree'
 
 .PHONY: test/fuzz
 test/fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)

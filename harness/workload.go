@@ -51,7 +51,7 @@ type Workload struct {
 	// reads. The runner reads these again until its deadline. Optional: the default is the keys on
 	// which the replicas disagree.
 	UnconvergedKeys func(ctx context.Context, h []Op) (keys []string)
-	// UnconvergedPerKey allows Unsettled to get a long history in batches of keys.
+	// UnconvergedPerKey allows UnconvergedKeys to get a long history in batches of keys.
 	UnconvergedPerKey bool
 
 	Terms Terms // for third-party stores
@@ -60,6 +60,9 @@ type Workload struct {
 	// WriteOnce is set if every key is a register that is written at most once. No late write can
 	// then change a key that has converged.
 	WriteOnce bool
+	// LastWriteWins is set if some keys are in a bucket of the reference store that keeps no
+	// siblings.
+	LastWriteWins bool
 	// Control marks a workload that asks for more than the store guarantees. It tests the
 	// checkers, which must find it invalid.
 	Control bool

@@ -23,8 +23,8 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// ProgramKind is the kind of a [Program]'s faults. Their name is the program's path. It is not among
-// [Kinds], because all its faults are supplied by the user.
+// ProgramKind is the kind of a [Program]'s faults. Their name is the program's path. It is not
+// among [Kinds], because all its faults are supplied by the user.
 const ProgramKind = "script"
 
 // IsProgram reports whether a name in a list of nemeses is the path of a program.

@@ -223,8 +223,8 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	return append([]harness.Fault{}, faults...), list, nil // non-nil: nil would mean random faults
 }
 
-// ProgramNemesis returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
-// Their paths are relative to dir.
+// ProgramNemesis returns the nemesis for the scripts in a list of nemeses, or nil if there are
+// none. Their paths are relative to dir.
 func ProgramNemesis(list, dir string) *nemesis.Program {
 	programs := make(map[string][]string)
 	for name, faults := range ParseNemesisList(list) {

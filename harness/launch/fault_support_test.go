@@ -100,8 +100,8 @@ var supportRows = []supportRow{
 	},
 }
 
-// pods and ownPods have the capabilities of Cluster and Own in package k8s/remote, which only the
-// command may link.
+// pods and ownPods have the capabilities of Cluster and ReferenceCluster in package remote, which
+// only the command may link.
 type (
 	pods struct {
 		harness.Cluster

@@ -89,7 +89,8 @@ func (j Job) resolve(ctx context.Context) (p preparedJob, err error) {
 	return p, nil
 }
 
-// probeCacheOfStore returns the part of [engine.Env.ProbeCache] that is about the job's store, or nil.
+// probeCacheOfStore returns the part of [engine.Env.ProbeCache] that is about the job's store, or
+// nil.
 func (j Job) probeCacheOfStore() *sync.Map {
 	if j.ProbeCache == nil {
 		return nil

@@ -19,8 +19,8 @@ type Job struct {
 }
 
 // Env extends an [engine.Env] by what it takes to provide the store and its cluster. All fields are
-// optional. A job derives the Secrets from its test, and may share its ProbeCache with jobs of other
-// stores.
+// optional. A job derives the Secrets from its test, and may share its ProbeCache with jobs of
+// other stores.
 type Env struct {
 	engine.Env
 	Store      *target.Store   // replaces the test's target

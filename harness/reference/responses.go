@@ -53,7 +53,8 @@ func (q quorumOptions) findContradiction(m store.Meta, siblings int) string {
 		}), "a reply has an impossible node or round-trip time"))
 }
 
-// findReadViolation returns the first way in which the response to a get contradicts its options, or "".
+// findReadViolation returns the first way in which the response to a get contradicts its options,
+// or "".
 func findReadViolation(o store.ReadOptions, r store.ReadResult) string {
 	m := r.Meta
 	repaired, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
@@ -80,7 +81,8 @@ func honorsNotFoundMode(o store.ReadOptions, m store.Meta) bool {
 	return len(m.Replies) >= enough
 }
 
-// findFailureViolation is [findReadViolation] for the error of a get, put or delete that has missed its quorum.
+// findFailureViolation is [findReadViolation] for the error of a get, put or delete that has missed
+// its quorum.
 func findFailureViolation(op string, missed *store.QuorumError) string {
 	return cmp.Or(
 		messageUnless(missed.Op == op, "its error names another request"),

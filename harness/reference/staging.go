@@ -80,8 +80,11 @@ func checkStaging(
 			p.now = next
 			onPlan(plan)
 		}
-		if err := cmp.Or(p.expectError(err, want), p.checkPlan(plan, err)); err != nil {
-			return err
+		if violation := p.expectError(err, want); violation != nil {
+			return violation
+		}
+		if violation := p.checkPlan(plan, err); violation != nil {
+			return violation
 		}
 	}
 

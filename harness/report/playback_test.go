@@ -90,7 +90,7 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 		t.Error("no operation is counted")
 	}
 	if strings.Contains(w.Body.String(), "<span>violations") {
-		t.Error("violations are counted before the run is judged")
+		t.Error("violations are counted before the run is evaluated")
 	}
 	if p := playbackOf(t, w.Body.String()); !p.Live || len(p.Calls) < 200 {
 		t.Errorf("live %v, %d calls; want live with at least 200", p.Live, len(p.Calls))

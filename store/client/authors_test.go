@@ -84,7 +84,8 @@ func TestCounterDoesNotGrowWithStaleReads(t *testing.T) {
 	}
 }
 
-// If the next read misses an indeterminate write, its author would give two changes the same number.
+// If the next read misses an indeterminate write, its author would give two changes the same
+// number.
 func TestAuthorOfIndeterminateWriteIsNotUsedAgain(t *testing.T) {
 	const replyIsLost, replyArrives = 2, 7
 	var at, fate int

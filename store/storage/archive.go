@@ -3,7 +3,6 @@ package storage
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -95,7 +94,10 @@ func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partitio
 			a.LeftOut++
 			return ctx.Err()
 		}
-		return cmp.Or(ctx.Err(), out.add(store.Key(at[len(prefix):]), rec.set))
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return out.add(store.Key(at[len(prefix):]), rec.set)
 	}); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -60,7 +59,10 @@ func (s *Server) checkCaller(ctx context.Context) error {
 		s.incompatibleCalls.Add(1)
 		return err
 	}
-	return cmp.Or(s.CheckNotFenced(), checkTarget(ctx, s.Self, s.Placement.Now().Cluster()))
+	if err := s.CheckNotFenced(); err != nil {
+		return err
+	}
+	return checkTarget(ctx, s.Self, s.Placement.Now().Cluster())
 }
 
 // IncompatibleCalls returns how many calls were refused because of the caller's protocol versions.

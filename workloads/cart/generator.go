@@ -74,7 +74,7 @@ func addOnlySetGenerator(prefix string, locked bool) func(harness.Setup) harness
 // smallSetMax is the size at which [SmallSets] replaces a set.
 const smallSetMax = 100
 
-// SmallSets adds to one set at a time like [Set], but replaces it early. That keeps the history of
+// SmallSets adds to one set at a time like "set", but replaces it early. That keeps the history of
 // a long run small, and reaches the replicas of many keys.
 func SmallSets(s harness.Setup) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, setOpsPerSecond), s.Seed,

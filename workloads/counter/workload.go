@@ -30,11 +30,12 @@ func Presets() []harness.Workload {
 			Doc:  "clients read a counter, merge its siblings and write it back: no acknowledged increment is lost",
 		},
 		{
-			Name:      "counter-lww",
-			Doc:       "the counter with last-write-wins: expected to lose acknowledged increments",
-			Control:   true,
-			Generator: bucketGenerator("lww/"),
-			Events:    []harness.Event{event.Hinted()},
+			Name:          "counter-lww",
+			Doc:           "the counter with last-write-wins: expected to lose acknowledged increments",
+			Control:       true,
+			Generator:     bucketGenerator("lww/"),
+			LastWriteWins: true,
+			Events:        []harness.Event{event.Hinted()},
 		},
 	})
 }

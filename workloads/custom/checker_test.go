@@ -2,9 +2,12 @@ package custom
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/cockroachdb/datadriven"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
@@ -15,7 +18,7 @@ func fixedChecker(f harness.Finding) harness.Checker {
 	return batch.NewWholeChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 }
 
-func TestInconsistentFindingIsUnknown(t *testing.T) {
+func TestGoldenFindingsOfAUsersChecker(t *testing.T) {
 	final := func(index int, f string, phase harness.Phase, kind harness.Kind) harness.Op {
 		return harness.Op{Index: index, Process: harness.FinalProcess, F: f, Phase: phase, Kind: kind}
 	}
@@ -34,32 +37,37 @@ func TestInconsistentFindingIsUnknown(t *testing.T) {
 
 	type anomalies = []harness.Anomaly
 	lost := slices.Repeat(anomalies{{Kind: "lost", Ops: []int{0, 2}}}, 1000)
+	var summaries strings.Builder
 	for _, c := range []struct {
 		h         []harness.Op
 		said      harness.Verdict
 		anomalies anomalies
 		want      harness.Verdict
-		summary   string
+		counts    map[string]int // of anomalies, by kind
 	}{
-		{whole, harness.Valid, nil, harness.Valid, "no anomaly"},
-		{whole, harness.Invalid, lost, harness.Invalid, "1000 lost"},
-		{whole, harness.Invalid, nil, harness.Invalid, "1 violation"},
-		{[]harness.Op{{F: "a"}}, harness.Invalid, nil, harness.Invalid, "1 violation"},
-		{whole, harness.Valid, lost, harness.Unknown, "reported 1000 anomalies"},
-		{whole, "", nil, harness.Unknown, `verdict ""`},
-		{whole, harness.Invalid, anomalies{{Ops: []int{9}}}, harness.Unknown, "operation 9"},
-		{whole, harness.Invalid, anomalies{{Kind: "<b>"}}, harness.Unknown, "short names"},
-		{whole[:3], harness.Invalid, lost, harness.Unknown, "before its final reads"},
-		{with(2, harness.Fail), harness.Invalid, lost, harness.Unknown, "no node answered"},
-		{with(1, harness.Info), harness.Invalid, lost, harness.Unknown, "had not finished"},
+		{whole, harness.Valid, nil, harness.Valid, nil},
+		{whole, harness.Invalid, lost, harness.Invalid, map[string]int{"lost": 1000}},
+		{whole, harness.Invalid, nil, harness.Invalid, map[string]int{"violation": 1}},
+		{[]harness.Op{{F: "a"}}, harness.Invalid, nil, harness.Invalid, map[string]int{"violation": 1}},
+		{whole, harness.Valid, lost, harness.Unknown, nil},
+		{whole, "", nil, harness.Unknown, nil},
+		{whole, harness.Invalid, anomalies{{Ops: []int{9}}}, harness.Unknown, nil},
+		{whole, harness.Invalid, anomalies{{Kind: "<b>"}}, harness.Unknown, nil},
+		{whole[:3], harness.Invalid, lost, harness.Unknown, nil},
+		{with(2, harness.Fail), harness.Invalid, lost, harness.Unknown, nil},
+		{with(1, harness.Info), harness.Invalid, lost, harness.Unknown, nil},
 	} {
 		f := WrapChecker(fixedChecker(harness.Finding{Verdict: c.said, Anomalies: c.anomalies}), "").
 			Check(t.Context(), c.h)
-		if f.Verdict != c.want || !strings.Contains(f.Summary, c.summary) || len(f.Anomalies) > finding.ExamplesMax {
-			t.Errorf("got %s %q with %d anomalies, want %s %q",
-				f.Verdict, f.Summary, len(f.Anomalies), c.want, c.summary)
+		if f.Verdict != c.want || !maps.Equal(f.Counts, c.counts) || len(f.Anomalies) > finding.ExamplesMax {
+			t.Errorf("got %s with %v and %d examples, want %s with %v",
+				f.Verdict, f.Counts, len(f.Anomalies), c.want, c.counts)
 		}
+		summaries.WriteString(f.Summary + "\n")
 	}
+	datadriven.RunTest(t, "testdata/summaries", func(*testing.T, *datadriven.TestData) string {
+		return summaries.String()
+	})
 }
 
 func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {

@@ -70,7 +70,7 @@ func ReadProgramGreeting(
 		return nil, err
 	}
 
-	words, _ := bridge.Split(command) // Find has already checked the syntax
+	words, _ := bridge.Split(command) // CheckExecutable has already checked the syntax
 	name := defaultProgramName(words)
 	for i, word := range words {
 		words[i] = secrets.ExpandReferences(word)

@@ -7,8 +7,8 @@
 // siblings. A workload never uses an operation that the clients lack, and never checks more than
 // the store guarantees.
 //
-// Each workload is a [workload.Definition]. workload.go lists them all, including those defined in
-// other packages.
+// Each workload is a [workloads.Definition]. workload.go lists them all, including those defined
+// in other packages.
 //
 // At the end of a run the harness reads every key through every node. Checkers treat these reads
 // as those of one more client.

@@ -13,9 +13,9 @@
 //
 // Porcupine then checks each key.
 //
-// [One] is the same with R = 1 and W = N. Here a single owner that lacks a write is noticed, so
-// use it while members change and data moves.
+// "register-one" is the same with R = 1 and W = N. Here a single owner that lacks a write is
+// noticed, so use it while members change and data moves.
 //
-// [Weak] is the same with R = W = 1 and no repair. It is expected to violate linearizability, which
-// shows that the checker can fail.
+// "register-weak" is the same with R = W = 1 and no repair. It is expected to violate
+// linearizability, which shows that the checker can fail.
 package register

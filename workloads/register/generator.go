@@ -25,29 +25,30 @@ const (
 // uses one key at a time.
 func Generator(s harness.Setup) harness.Generator { return withRateLimit(s, generatorState{}) }
 
-// ownersBucketGenerator is the generator of [Owners]. Its keys are in the bucket "owners".
+// ownersBucketGenerator is the generator of "register-owners". Its keys are in the bucket "owners".
 func ownersBucketGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{prefix: "owners/"})
 }
 
-// lastWriteWinsGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
+// lastWriteWinsGenerator is the generator of "register-lww". Its keys are in the bucket "lww".
 func lastWriteWinsGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{prefix: "lww/"})
 }
 
-// pastKeyReadGenerator is the generator of [One]: half of the readers' gets read any earlier key.
+// pastKeyReadGenerator is the generator of "register-one": half of the readers' gets read any
+// earlier key.
 func pastKeyReadGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{readsPastKeys: true})
 }
 
-// manyKeysGenerator is the generator of [Mended]. It uses many keys, so that most are not read for
-// a while after a fault.
+// manyKeysGenerator is the generator of "register-mended". It uses many keys, so that most are not
+// read for a while after a fault.
 func manyKeysGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{readsPastKeys: true, opsPerKey: opsPerShortLivedKey})
 }
 
-// weakGenerator is the generator of [Weak]. Its writers continue only from their own puts. A weak
-// read may return less than its writer has written, and a put with its context would create
+// weakGenerator is the generator of "register-weak". Its writers continue only from their own puts.
+// A weak read may return less than its writer has written, and a put with its context would create
 // siblings.
 func weakGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{putContextsOnly: true})

@@ -63,12 +63,13 @@ func Presets() []harness.Workload {
 		// Each put carries the context of the previous one and therefore supersedes it, whatever
 		// their timestamps are.
 		{
-			Name:      "register-lww",
-			Doc:       "one writer per key with last-write-wins: linearizable under any clock skew",
-			Read:      read,
-			Write:     write,
-			Generator: lastWriteWinsGenerator,
-			Events:    []harness.Event{event.Repaired(), missedQuorumEvent()},
+			Name:          "register-lww",
+			Doc:           "one writer per key with last-write-wins: linearizable under any clock skew",
+			Read:          read,
+			Write:         write,
+			Generator:     lastWriteWinsGenerator,
+			LastWriteWins: true,
+			Events:        []harness.Event{event.Repaired(), missedQuorumEvent()},
 		},
 		// No write is lost and replicas converge, but a partition causes stale reads.
 		{

@@ -7,7 +7,7 @@
 // only makes this more likely. Puts carry the same context, so they supersede what their session
 // has seen.
 //
-// [Weak] is the same without floors. It is expected to violate the guarantees, which shows that the
-// checkers can fail. [Mended] uses the same clients to test that read repair updates stale
+// "session-weak" is the same without floors. It is expected to violate the guarantees, which shows
+// that the checkers can fail. "mended" uses the same clients to test that read repair updates stale
 // replicas.
 package session

@@ -17,10 +17,10 @@ const (
 	opsPerKeyMax = 200 // operations on a key before a new one replaces it
 	defaultRate  = 100 // operations per second, of all clients together
 	putOneIn     = 3   // one in this many operations is a put
-	// for [Mixed]: one in this many puts uses the context of another key
+	// for "session-mixed": one in this many puts uses the context of another key
 	wrongContextOneIn = 8
 
-	// for [Mended]: length of the sweep, which reads every key after all faults are healed
+	// for "mended": length of the sweep, which reads every key after all faults are healed
 	readSweepDuration = time.Second
 )
 

@@ -35,10 +35,11 @@ func Workload(parts ...harness.Workload) (harness.Workload, error) {
 	}
 
 	w := harness.Workload{
-		Name:     strings.Join(names, Separator),
-		Doc:      strings.Join(docs, ". At the same time: "),
-		Store:    store,
-		Checkers: combineCheckers(parts, store.TombstoneInterval > 0),
+		Name:          strings.Join(names, Separator),
+		Doc:           strings.Join(docs, ". At the same time: "),
+		Store:         store,
+		Checkers:      combineCheckers(parts, store.TombstoneInterval > 0),
+		LastWriteWins: slices.ContainsFunc(parts, func(p harness.Workload) bool { return p.LastWriteWins }),
 		Generator: func(s harness.Setup) harness.Generator {
 			return combineGenerators(parts, func(p harness.Workload) harness.Generator { return p.Generator(s) })
 		},

@@ -15,7 +15,7 @@ import (
 
 // The test compares every sibling checker with a naive implementation on explicit sets, and the
 // MVR checker with Porcupine. It uses random histories, some of them corrupted.
-func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
+func TestFastAndSlowCheckersOfSiblingsAgree(t *testing.T) {
 	kinds := make(map[string]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
 	for seed := range uint64(n) {

@@ -46,7 +46,7 @@ func (ref *referenceChecker) maxSiblings(get int) int {
 // The test compares siblingCountAndBound with the largest set of concurrent writes. There may be
 // more chains than that, so the bound may be too lenient. It must never be too strict, and must
 // usually be exact.
-func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
+func TestFastAndSlowCheckersOfSiblingBoundAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 13))
 	right, kind, within := 0, 0, 0
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4

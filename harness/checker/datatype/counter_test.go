@@ -143,7 +143,7 @@ func counterHistory(ops []countOp, siblings bool) []harness.Op {
 
 // The test compares the bounds with a brute-force search over subsets of the increments, for both
 // native and sibling counters.
-func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
+func TestFastAndSlowCheckersOfCountersAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 11))
 	seen := make(map[string]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))

@@ -20,7 +20,8 @@ import (
 // that nodes may still have used the skewed time.
 func ModelTests() harness.Checker { return batch.NewWholeChecker("episodes", checkModelTests) }
 
-// timeDependentTheme is the Action of a sequence with expiry, or with last-write-wins by node clocks.
+// timeDependentTheme is the Action of a sequence with expiry, or with last-write-wins by node
+// clocks.
 const timeDependentTheme = "time"
 
 // peerClockRetention is how long a node of the reference store may keep using its peers' clock

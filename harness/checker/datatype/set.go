@@ -42,8 +42,8 @@ func ConvergentSet() harness.Checker {
 	return batch.NewChecker("set", setOptions{convergent: true}.check)
 }
 
-// setOptions check keys that are sets, which clients add to ([harness.Add], or a put whose Action is
-// "add") and read whole. An element is known once its add is acknowledged or a read has returned
+// setOptions check keys that are sets, which clients add to ([harness.Add], or a put whose Action
+// is "add") and read whole. An element is known once its add is acknowledged or a read has returned
 // it. It is lost if a later read lacks it and no read after that returns it again. If it does
 // reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
 // checker. The fields select the further rules of [FreshSet] and [ConvergentSet].

@@ -181,7 +181,7 @@ func lostElements(h []harness.Op) (lost []string) {
 	return lost
 }
 
-func TestFastAndSlowJudgesOfSetsAgree(t *testing.T) {
+func TestFastAndSlowCheckersOfSetsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 14))
 	seen := map[bool]int{}
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))

@@ -97,8 +97,8 @@ func (c *Checker) WithSearchMemory(bytes int64) harness.Checker {
 }
 
 // NewChecker turns a function that checks an index into a checker.
-func NewChecker(name string, judge func(context.Context, *Index) harness.Finding) harness.Checker {
-	return &Checker{name: name, buildIndex: Build, checkIndex: judge}
+func NewChecker(name string, check func(context.Context, *Index) harness.Finding) harness.Checker {
+	return &Checker{name: name, buildIndex: Build, checkIndex: check}
 }
 
 // NewKeyChecker is [NewChecker] for a function that needs only one key at a time, and so little
@@ -108,7 +108,7 @@ func NewChecker(name string, judge func(context.Context, *Index) harness.Finding
 // acrossKeys names the kinds of anomalies that may involve several keys. If one of them is
 // forbidden, the checker needs the whole history. Otherwise they are measured within each batch.
 func NewKeyChecker(
-	name string, judge func(context.Context, *Index) harness.Finding, acrossKeys ...string,
+	name string, check func(context.Context, *Index) harness.Finding, acrossKeys ...string,
 ) harness.Checker {
-	return &Checker{name: name, buildIndex: Build, checkIndex: judge, takesBatches: true, acrossKeys: acrossKeys}
+	return &Checker{name: name, buildIndex: Build, checkIndex: check, takesBatches: true, acrossKeys: acrossKeys}
 }

@@ -39,7 +39,7 @@ func attemptsOf(about Probe, script string) (all []Attempt) {
 	return all
 }
 
-func TestJudge(t *testing.T) {
+func TestDecideProbe(t *testing.T) {
 	for _, c := range []struct {
 		suspicion Suspicion
 		earlier   int

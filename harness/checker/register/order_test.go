@@ -82,7 +82,7 @@ func randomSteps(r *rand.Rand, c historyShape, wrong bool) []SearchStep {
 }
 
 // The test compares the specialized register search with Porcupine's generic one.
-func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
+func TestCheckersOfRepeatedValuesAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(5, 6))
 	verdicts := map[bool]int{}
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
@@ -110,7 +110,7 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 }
 
 // Each counterexample must be non-linearizable on its own, according to Porcupine.
-func TestJudgesOfProofsAgree(t *testing.T) {
+func TestCheckersOfProofsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	wrong, searched, shown := 0, 0, 0
 	for range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4 {
@@ -149,7 +149,7 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 
 // Shrinking must not introduce violations: the subsets that it takes from a linearizable history
 // must be linearizable.
-func TestJudgesOfPartsAgree(t *testing.T) {
+func TestCheckersOfPartsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	for range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4 {
 		steps := randomSteps(r, historyShape{

@@ -100,7 +100,7 @@ func randomRegister(r *rand.Rand, n int) *register {
 
 // The test compares the zone check and Porcupine with a brute-force search. It also checks that
 // lengthening an operation never introduces a violation.
-func TestThreeJudgesOfRegistersAgree(t *testing.T) {
+func TestThreeCheckersOfRegistersAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	l := linearizabilityChecker{Budget{}.withDefaults()}
 	verdicts := make(map[bool]int)

@@ -94,7 +94,7 @@ func (r *register) lines() []harness.Op {
 
 // The test compares 2-atomicity and Delta with a brute-force search, on small registers whose
 // reads may be several versions behind.
-func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
+func TestFastAndSlowCheckersOfStalenessAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 9))
 	seen := make(map[string]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))

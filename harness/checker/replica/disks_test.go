@@ -49,7 +49,7 @@ func change(before, after diskrecord.Disk, others ...diskrecord.Disk) diskrecord
 	return diskrecord.Change{Before: before, After: after, Others: others}
 }
 
-func TestLostWritesJudgesByRecordOfDisks(t *testing.T) {
+func TestLostWritesDecidesByRecordOfDisks(t *testing.T) {
 	const (
 		// Without a record, this fault would excuse the loss of whatever n1 and n2 have
 		// acknowledged.

@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +47,10 @@ func (p *pod) freezeBySignal(ctx context.Context, cli *client.Client) error {
 	signal := func() error { return cli.ContainerKill(ctx, p.storeContainer(), "SIGSTOP") }
 	p.frozenBySignal.Store(true)
 	signalErr := signal()
-	return cmp.Or(repeatUntilFrozenIs(ctx, cli, p, true, signal), signalErr)
+	if err := repeatUntilFrozenIs(ctx, cli, p, true, signal); err != nil {
+		return err
+	}
+	return signalErr
 }
 
 // Resume unfreezes the node's store. It returns once the store is observed to be running or dead.

@@ -75,7 +75,10 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 		if allowed, err := c.opts.Client.Evict(ctx, n.pod, false); allowed || err != nil {
 			return err
 		}
-		return cmp.Or(c.uncordon(ctx, n), errBudget)
+		if err := c.uncordon(ctx, n); err != nil {
+			return err
+		}
+		return errBudget
 	})
 	if errors.Is(err, errBudget) {
 		return false, nil

@@ -1,7 +1,7 @@
 // Package k8s injects faults into Kubernetes pods. It needs only the API server: no pod has to be
 // reachable from here, and no pod gets a token.
 //
-// An [ReferenceCluster] cluster is a StatefulSet that we create. Each pod acts as a machine in
+// A [ReferenceCluster] is a StatefulSet that we create. Each pod acts as a machine in
 // which the store is started, killed and restarted, so a node keeps its address and its disk, as in
 // package docker.
 //

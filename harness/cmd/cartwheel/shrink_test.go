@@ -49,7 +49,7 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 
 	latest := filepath.Join(results, "latest")
 	if code, out, _ := cartwheel(nil, "check", latest); code != exitInvalid {
-		t.Errorf("the shrunk run is judged with exit code %d:\n%s", code, out)
+		t.Errorf("the shrunk run is evaluated with exit code %d:\n%s", code, out)
 	}
 
 	code, out, stderr = cartwheel(nil, "shrink", "--budget", "0s", "--results", results, latest)

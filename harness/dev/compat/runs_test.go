@@ -55,7 +55,7 @@ func TestRunsAreRead(t *testing.T) {
 		}
 		edn := filepath.Join(dir, "register.edn")
 		if out, code := cartwheel(t, "check", "--model=register", "--independent", edn); code != 0 {
-			t.Errorf("an exported history is judged %d:\n%s", code, out)
+			t.Errorf("an exported history gives the exit code %d:\n%s", code, out)
 		}
 		schedule := "--schedule=" + filepath.Join(dir, "cart", "schedule.json")
 		out, code := cartwheel(t, "test", "--cluster=sim", schedule, "--seed=7", "--time=5s")

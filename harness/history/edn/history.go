@@ -125,8 +125,8 @@ func hasIndependentKeys(all *packedRecords) (found bool) {
 }
 
 // ForEach calls yield with each operation of a client. An operation is valid only during the call.
-// An error from yield ends the iteration, and is returned with the number of the line. Operations of
-// the nemesis and an incomplete last one are left out; notes says so.
+// An error from yield ends the iteration, and is returned with the number of the line. Operations
+// of the nemesis and an incomplete last one are left out; notes says so.
 //
 // Operations keep their :index if it grows from one to the next; otherwise the index is the
 // position in the file, from 0, as in jepsen.history. Their times are those of the file, if it has

@@ -1,11 +1,14 @@
 package anomaly
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/cockroachdb/datadriven"
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
@@ -29,45 +32,50 @@ func result(v harness.Verdict, lost float64) harness.Result {
 	}
 }
 
-func TestJudgeComparesWithThePublishedResult(t *testing.T) {
+func TestGoldenDifferencesFromThePublishedResult(t *testing.T) {
 	losing := Scenario{Verdict: harness.Invalid, Want: []Band{{"elements", "lost", 2, 6}}}
 	unproven := result(harness.Invalid, 4)
 	unproven.Faults[0].Evidence.Healed = 0
+	var explanations strings.Builder
 	for _, c := range []struct {
-		name string
-		s    Scenario
-		res  harness.Result
-		want string
+		name   string
+		s      Scenario
+		res    harness.Result
+		misses int
 	}{
 		{name: "as published", s: losing, res: result(harness.Invalid, 4)},
-		{name: "loses too little", s: losing, res: result(harness.Invalid, 1), want: "lost is 1, want lost 2 to 6"},
-		{name: "loses too much", s: losing, res: result(harness.Invalid, 7), want: "lost is 7"},
+		{name: "loses too little", s: losing, res: result(harness.Invalid, 1), misses: 1},
+		{name: "loses too much", s: losing, res: result(harness.Invalid, 7), misses: 1},
 		{
 			name: "nobody noticed", s: losing, res: result(harness.Valid, 4),
-			want: "the verdict is valid, want invalid",
+			misses: 1,
 		},
 		{
 			name: "no such figure", s: Scenario{Want: []Band{atLeast("elements", "gained", 1)}},
-			res: result(harness.Valid, 0), want: "no figure gained",
+			res: result(harness.Valid, 0), misses: 1,
 		},
 		{
 			name: "no such checker", s: Scenario{Want: []Band{exactly("zones", "lost", 0)}},
-			res: result(harness.Valid, 0), want: "no figure lost",
+			res: result(harness.Valid, 0), misses: 1,
 		},
 		{name: "any verdict", s: Scenario{}, res: result(harness.Unknown, 0)},
-		{name: "the fault was not verified", s: losing, res: unproven, want: "f1 was not verified"},
+		{name: "the fault was not verified", s: losing, res: unproven, misses: 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.s.Compare(c.res)
-			if got := strings.Join(o.Misses, "; "); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
-				t.Errorf("got %q, want %q", got, c.want)
+			if len(o.Misses) != c.misses {
+				t.Errorf("got %q, want %d differences", o.Misses, c.misses)
 			}
+			fmt.Fprintf(&explanations, "%s: %q\n", c.name, o.Misses)
 			if f := o.Figures; f.Attempted != 10 || f.Acknowledged != 8 || f.Recovered != 1 ||
 				f.Siblings != 3 || o.Seed != 7 {
 				t.Errorf("got %+v, want seed 7 with 10 attempted, 8 acknowledged, 1 recovered and 3 siblings", o)
 			}
 		})
 	}
+	datadriven.RunTest(t, "testdata/differences", func(*testing.T, *datadriven.TestData) string {
+		return explanations.String()
+	})
 
 	if got := (Figures{Acknowledged: 8, Lost: 2}).LossRate(); got != 0.25 {
 		t.Errorf("2 of 8 are %g, want 0.25", got)

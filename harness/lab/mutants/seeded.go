@@ -113,7 +113,9 @@ func (s CatalogueCampaign) Run(ctx context.Context, c *Checkout) (x mutation.Mat
 	var saveErr error
 	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
 		s.printAttempt(t, a)
-		saveErr = cmp.Or(saveErr, checkpoint.Save(stamp(x)))
+		if err := checkpoint.Save(stamp(x)); saveErr == nil {
+			saveErr = err
+		}
 	})
 	if len(x.Mutants) == 0 {
 		return x, err

@@ -91,8 +91,8 @@ func (h *Hunt) newComparison() *baselineComparison {
 	return c
 }
 
-// nextSmokeTest is the source of a short run that shows whether the baseline serves at all. If nodes
-// of the current build crash or hang, which hides other errors, that build gets the same run.
+// nextSmokeTest is the source of a short run that shows whether the baseline serves at all. If
+// nodes of the current build crash or hang, which hides other errors, that build gets the same run.
 func (p *planner) nextSmokeTest() (round, bool) {
 	if p.comparison == nil || p.comparison.identical || p.stoppedByFailFast() {
 		return round{}, false

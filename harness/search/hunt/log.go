@@ -14,7 +14,8 @@ type logEntry struct {
 	result.Entry
 	Earlier *persistentState `json:"earlier,omitempty"` // in the first entry: the state of earlier hunts
 
-	// Round has the faults that the run has had, unless the run was valid and the hunt has no baseline.
+	// Round has the faults that the run has had, unless the run was valid and the hunt has no
+	// baseline.
 	Round round         `json:"round,omitzero"`
 	Took  time.Duration `json:"took,omitempty"`
 

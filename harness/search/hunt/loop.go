@@ -108,8 +108,8 @@ func (h *Hunt) hasRoomFor(r round) bool {
 		}
 	}
 
-	// A run that has been judged is stopping or returning its cluster.
-	blocks := func(a *attempt) bool { return a.judged || !a.round.countsAsSeedRun() }
+	// A run that has been evaluated is stopping or returning its cluster.
+	blocks := func(a *attempt) bool { return a.evaluated || !a.round.countsAsSeedRun() }
 	heavy := len(filter(running, func(a *attempt) bool { return a.round.isHeavy() }))
 	return !slices.ContainsFunc(running, blocks) && h.clusters.hasRoom(len(running)) &&
 		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))

@@ -53,7 +53,7 @@ func (r round) needsWholeMachine() bool {
 // episodes.
 func (h *Hunt) hasRoomForExtraCluster() bool {
 	return len(h.running)-len(h.episodeClusters.busy) <= h.clusters.limit() &&
-		!slices.ContainsFunc(h.mainAttempts(), func(a *attempt) bool { return a.judged }) &&
+		!slices.ContainsFunc(h.mainAttempts(), func(a *attempt) bool { return a.evaluated }) &&
 		h.mayRunBesideOthers()
 }
 

@@ -30,7 +30,7 @@ type attempt struct {
 	pool        *clusterPool // of its cluster
 	observer    *historyObserver
 	control     *interrupt.Control
-	ended       chan struct{} // closed after the run has been judged
+	ended       chan struct{} // closed after the run has been evaluated
 	endLoadAt   time.Time
 	silentUntil time.Time // see [Hunt.reportWait]
 
@@ -51,7 +51,7 @@ type attempt struct {
 	lacksFunction  bool // see [Hunt.recordFunctionSupport]
 	leaderless     bool // the store has turned out to have no leader
 	isPresumed     bool // only doubtful answers make the result invalid
-	judged         bool
+	evaluated      bool
 	endedAtHang    atomic.Bool // see round.EndsAtHang
 }
 
@@ -252,10 +252,10 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 	}
 }
 
-// finishAttempt judges, records and prints a run. A new failure always counts, even if the hunt was
-// interrupted or has met an error since.
+// finishAttempt evaluates, records and prints a run. A new failure always counts, even if the hunt
+// was interrupted or has met an error since.
 func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
-	a.judged = true
+	a.evaluated = true
 	if a.Dir == "" && a.hadInfrastructureError() && !a.round.OnBaseline { // as when the engine is gone
 		h.abort(a.err)
 	}
@@ -282,7 +282,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	}
 
 	for _, other := range h.running {
-		isNeedless := other.round.Purpose == forComparison && !other.judged && !p.comparison.needsReplay(other.round)
+		isNeedless := other.round.Purpose == forComparison && !other.evaluated && !p.comparison.needsReplay(other.round)
 		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
 			other.stop()
 		}

@@ -57,8 +57,8 @@ func (p *planner) planStuckChangeControl(e *logEntry, a *attempt) bool {
 	return true
 }
 
-// judgeStuckChange gives the entry of a control run the verdict on the run that was stuck.
-func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
+// decideStuckChange gives the entry of a control run the verdict on the run that was stuck.
+func (p *planner) decideStuckChange(e *logEntry, control *attempt) {
 	first := p.log[e.Round.Answers]
 	s, f := *first.Stuck, *first.Summary
 	var took time.Duration // in the control run

@@ -27,8 +27,9 @@ func (h *Hunt) reportWait(a *attempt, p runner.Progress) {
 	a.silentUntil = time.Now().Add(silenceMax)
 }
 
-// announceNodeNotServing prints that a restarted node does not serve. Until the run is judged, the log
-// has it as unknown for that reason, so that an interrupted hunt reports the node and keeps its logs.
+// announceNodeNotServing prints that a restarted node does not serve. Until the run is evaluated,
+// the log has it as unknown for that reason, so that an interrupted hunt reports the node and keeps
+// its logs.
 func (h *Hunt) announceNodeNotServing(a *attempt, note string) {
 	r := a.round
 	if r.OnBaseline {

@@ -7,7 +7,7 @@
 // Hildebrandt, IEEE TSE 2002), but without the search among subsets. After that it merges clients,
 // shortens pauses and rounds times. It repeats all this until nothing changes any more.
 //
-// The search uses no goroutines, clock or random numbers, so the same judge leads to the same
+// The search uses no goroutines, clock or random numbers, so the same answers lead to the same
 // result. The context limits the search. In a distributed system, removing one operation changes
 // everything after it. So the result is small, but not always the smallest.
 package shrink

@@ -16,19 +16,19 @@ var ErrNotShown = errors.New("the anomaly does not show")
 // A Predicate runs a case and reports whether it still shows the anomaly. An error ends the search.
 type Predicate func(ctx context.Context, c Case) (shows bool, err error)
 
-// Options say how to search. Judge is required.
+// Options say how to search. ShowsAnomaly is required.
 type Options struct {
 	ShowsAnomaly Predicate
 	NodesMin     int            // smallest number of nodes; default 3
-	TriesMax     int            // maximum calls of Judge; default 100000
+	TriesMax     int            // maximum calls of ShowsAnomaly; default 100000
 	GapMin       time.Duration  // pauses are not shortened below this; default 10ms
-	Progress     func(Progress) // called after each call of Judge; optional
+	Progress     func(Progress) // called after each call of ShowsAnomaly; optional
 	IsReproduced bool           // the given case is known to show the anomaly, and is not run again
 }
 
 // Progress describes the current state of the search.
 type Progress struct {
-	Tries int    // calls of Judge so far
+	Tries int    // calls of ShowsAnomaly so far
 	Doing string // what the search tries to remove
 	Size  Size   // of the smallest case so far
 	Shown bool   // the last case showed the anomaly
@@ -37,7 +37,7 @@ type Progress struct {
 // An Outcome is the result of the search.
 type Outcome struct {
 	Case   Case
-	Tries  int // calls of Judge
+	Tries  int // calls of ShowsAnomaly
 	Cached int // candidates skipped because they had been tried before
 	// true if removing any single part makes the anomaly disappear; false if the search ended
 	// early
@@ -90,14 +90,14 @@ type shrinker struct {
 	activity string
 
 	tries, cached int
-	err           error // returned by Judge
+	err           error // returned by ShowsAnomaly
 }
 
 func (s *shrinker) outcome(minimal bool) Outcome {
 	return Outcome{Case: s.best, Tries: s.tries, Cached: s.cached, Minimal: minimal}
 }
 
-// initialRunError returns why the first call of Judge had no result, or nil.
+// initialRunError returns why the first call of ShowsAnomaly had no result, or nil.
 func (s *shrinker) initialRunError(ctx context.Context) error {
 	if s.err != nil {
 		return s.err

@@ -284,7 +284,7 @@ func TestInterruptedTryIsIgnored(t *testing.T) {
 	}
 }
 
-func TestJudgeErrorEndsTheSearch(t *testing.T) {
+func TestErrorOfARunEndsTheSearch(t *testing.T) {
 	broken := errors.New("broken")
 	judged := 0
 	out, err := Shrink(t.Context(), sixtyStepCase(), Options{ShowsAnomaly: func(context.Context, Case) (bool, error) {

@@ -109,8 +109,8 @@ func allRules() []rule {
 }
 
 // Try checks all rules for a store with these claims, and calls report with each result. It returns
-// an error if it cannot continue: [ErrNoStore] if nothing listens at the node's address, or the error
-// of the context.
+// an error if it cannot continue: [ErrNoStore] if nothing listens at the node's address, or the
+// error of the context.
 func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, report func(Result)) error {
 	return newClientTester(o, h, c, defaultLimits).checkRules(ctx, allRules(), report)
 }

@@ -5,5 +5,5 @@
 // [Doubts] asks the user what those answers mean.
 //
 // A guess thus chooses only between invalid and unknown. Searches compare failures by their names
-// and sizes, and count the presumed ones too: see [Presume].
+// and sizes, and count the presumed ones too.
 package answers

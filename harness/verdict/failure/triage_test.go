@@ -31,7 +31,7 @@ func findingWithAnomaly(checker, kind, near, later string) harness.Finding {
 	}
 }
 
-func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
+func TestEachInstanceIsNamedByItsOwnEvidence(t *testing.T) {
 	const register, unique, stale = "register recency", "unique recency", "stale-read"
 	stuck := findingWithAnomaly("liveness", "unrecovered", "kill", "")
 	stuck.Anomalies[0].AllRunning = true

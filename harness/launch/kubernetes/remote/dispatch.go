@@ -52,12 +52,13 @@ func jobWithClusterInfo(c Cluster) Job {
 
 func clusterLayout(c Cluster) Layout {
 	l := Layout{Address: map[harness.NodeID]string{}, Admin: map[harness.NodeID]string{}}
-	own, ok := c.(ReferenceCluster)
-	if ok {
+	own, isReference := c.(ReferenceCluster)
+	if isReference {
 		l.Spares = own.Spares()
 	}
 	for _, n := range append(c.Nodes(), l.Spares...) {
-		if l.Address[n] = c.Address(n); ok {
+		l.Address[n] = c.Address(n)
+		if isReference {
 			l.Admin[n] = own.AdminAddress(n)
 		}
 	}

@@ -63,7 +63,8 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, fmt.Errorf("prepare the pod: %w", err)
 	}
 
-	// These callbacks cannot return errors. If the connection is lost, the run is interrupted instead.
+	// These callbacks cannot return errors. If the connection is lost, the run is interrupted
+	// instead.
 	run.Note = func(text string) { _ = controller.sendEvent(podEvent{Note: text}) }
 	run.Planned = func(p harness.Plan, dir string) { _ = controller.sendEvent(podEvent{Plan: &p, Dir: dir}) }
 	run.Progress = func(p runner.Progress) { _ = controller.sendEvent(podEvent{Progress: &p}) }

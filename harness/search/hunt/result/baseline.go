@@ -65,13 +65,14 @@ type Comparison struct {
 	Evidence string `json:"evidence"`
 	// Of a regression: the size from which one run shows it, if the baseline has smaller ones.
 	AtLeast int `json:"at_least,omitempty"`
-	// Of a regression: the harm in the worst replay of the build under test, see [Group.Harm], and the
-	// most violations in a replay of the baseline.
+	// Of a regression: the harm in the worst replay of the build under test, see [Group.Harm], and
+	// the most violations in a replay of the baseline.
 	Harm         string `json:"harm,omitempty"`
 	BaselineSize int    `json:"baseline_size,omitempty"`
 	// The name of a regression that is probably the same bug.
 	SameAs string `json:"same_as,omitempty"`
-	// Of a suspected regression: it has recurred in replays. Otherwise the time has ended before them.
+	// Of a suspected regression: it has recurred in replays. Otherwise the time has ended before
+	// them.
 	HasRecurred bool `json:"has_recurred,omitempty"`
 	// Of an undecided failure: the next hunt must compare it with the same baseline.
 	KeepsLastGood bool `json:"keeps_last_good,omitempty"`

@@ -1,5 +1,5 @@
-// Package result aggregates the results of a randomized search over seeds (fuzzing), which may run on
-// many machines.
+// Package result aggregates the results of a randomized search over seeds (fuzzing), which may run
+// on many machines.
 //
 // A [Plan] splits its seeds into consecutive ranges. Given the plan and a number, a machine can run
 // that [Part] with [RunPart], without coordination. A part keeps no list of seeds, only a [Tally]

@@ -13,7 +13,7 @@ import (
 )
 
 // An Entry is one line of the log of a hunt on real nodes. The log is the hunt's only record of its
-// progress: the [Part] is derived from it. Most entries describe a run that has been judged.
+// progress: the [Part] is derived from it. Most entries describe a run that has been evaluated.
 type Entry struct {
 	After time.Duration `json:"after"` // the time that the hunt had used
 	// Only the first entry has Start: the plan, and any results from before the log began.

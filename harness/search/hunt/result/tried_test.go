@@ -52,7 +52,7 @@ func TestRealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 	}
 }
 
-func TestHuntJudgesAClaimOverAllRuns(t *testing.T) {
+func TestHuntDecidesAClaimOverAllRuns(t *testing.T) {
 	var (
 		held        = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimHeld}
 		missed      = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimNotChecked, Detail: "why"}

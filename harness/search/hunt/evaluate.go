@@ -81,7 +81,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		e.Summary.Record.AddGrid(harness.Result{Plan: a.Plan}, failures)
 	}
 	if r.Purpose == forStuckChange {
-		p.judgeStuckChange(&e, a)
+		p.decideStuckChange(&e, a)
 	} else if p.comparison != nil {
 		p.addComparisonToEntry(&e, a, instances, failures)
 	}
