@@ -10,7 +10,7 @@ issues:
 
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck and unused
-  enable: [depguard, forbidigo, gochecknoinits, lll, nolintlint, revive]
+  enable: [depguard, forbidigo, gochecknoinits, lll, modernize, nolintlint, revive]
 
   settings:
     # A package stands for all packages below it, unless it ends with $. In the mode "lax", the

@@ -175,7 +175,7 @@ func TestARunTakesAGeneratorACheckerAndAFault(t *testing.T) {
 	} {
 		results := t.TempDir()
 		synctest.Test(t, func(t *testing.T) {
-			s := &tally{forgetful: forgetful{values: map[string]string{}}}
+			s := &tally{values: map[string]string{}}
 			r := Run{
 				Cluster: At(map[string]string{"n1": ""}), Seed: 7, Rate: 5, Results: results,
 				Open:      func(context.Context, string, string) (Client, error) { return s, nil },

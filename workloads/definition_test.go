@@ -132,7 +132,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 
 func define(t *testing.T, d workloads.Definition, model harness.ConsistencyModel) harness.Workload {
 	t.Helper()
-	w, err := d.New(harness.Terms{Model: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix})
+	w, err := d.New(harness.Terms{Model: model, Can: functions, Prefix: prefix})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -317,8 +317,8 @@ func TestGreetings(t *testing.T) {
 				o.GreetingTimeout = 200 * time.Millisecond
 			}
 			_, err := o.ReadAbilities(t.Context(), hello)
-			var b *bridge.ProtocolError
-			if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) ||
+			b, ok := errors.AsType[*bridge.ProtocolError](err)
+			if !ok || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) ||
 				!harness.Definite(err) {
 				t.Errorf("got %v, want the rule %q with %q", err, c.rule, c.says)
 			}
@@ -380,8 +380,8 @@ func TestClientIsKilledWithItsChildren(t *testing.T) {
 // isAlive reports whether a process exists and is not a zombie.
 func isAlive(pid string) bool {
 	state, err := exec.Command("ps", "-o", "stat=", "-p", pid).Output()
-	var exit *exec.ExitError
-	return !errors.As(err, &exit) && !bytes.HasPrefix(bytes.TrimSpace(state), []byte("Z"))
+	_, ok := errors.AsType[*exec.ExitError](err)
+	return !ok && !bytes.HasPrefix(bytes.TrimSpace(state), []byte("Z"))
 }
 
 // A strictWriter fails if two goroutines write to it at once.

@@ -295,8 +295,8 @@ func isReservedFunction(f string) bool { return !harness.Basic.Of(f) && !harness
 
 // asViolation converts a mistake in a line of output to a [ProtocolError] for a rule.
 func asViolation(err error, text, rule string) error {
-	var e *formatError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*formatError](err)
+	if !ok {
 		return err
 	}
 

@@ -38,8 +38,8 @@ func TestMalformedAnswersAreRejected(t *testing.T) {
 		{`{"kind":"ok","error":"lost"}`, RuleResponseFormat, "info"},
 	} {
 		_, err := parseResponse(c.text, Options{}.maskSecrets)
-		var b *ProtocolError
-		if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
+		b, ok := errors.AsType[*ProtocolError](err)
+		if !ok || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want the rule %q with %q", c.text, err, c.rule, c.says)
 		}
 	}
@@ -161,8 +161,8 @@ func FuzzAnswer(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := parseResponse(text, Options{}.maskSecrets)
 		if err != nil {
-			var b *ProtocolError
-			if !errors.As(err, &b) || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||
+			b, ok := errors.AsType[*ProtocolError](err)
+			if !ok || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||
 				!utf8.ValidString(err.Error()) {
 				t.Fatalf("%q: got %#v, want a Broken error with a rule, a problem and a remedy, in valid UTF-8",
 					text, err)

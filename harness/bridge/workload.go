@@ -175,12 +175,12 @@ func (w *Workload) callWithLineWriter(
 		err = parse([]byte(text))
 	}
 
-	var e *formatError
-	var b *ProtocolError
+	e, isFormatError := errors.AsType[*formatError](err)
+	b, isProtocolError := errors.AsType[*ProtocolError](err)
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &e):
+	case isFormatError:
 		return w.stopWithError(fmt.Sprintf("printed %s, which %s (write a line such as %s, and log to "+
 			"standard error)", quoteOutput(w.process.out.mask(text)), e.problem, example))
 	case errors.Is(err, errTimedOut):
@@ -188,7 +188,7 @@ func (w *Workload) callWithLineWriter(
 	case errors.Is(err, errExited):
 		w.process.stop(w.process.exitGrace)
 		return w.stopWithError(fmt.Sprintf("ended before it answered, with %v", w.process.cmd.ProcessState))
-	case errors.As(err, &b):
+	case isProtocolError:
 		return w.stopWithError(strings.TrimPrefix(b.Problem, "the client ") + " (log to standard error)")
 	}
 	return w.stopWithError("could not be asked: " + err.Error())

@@ -101,9 +101,9 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 		w.nextNoteAt = now.Add(firstNoteAfter)
 	}
 
-	var b *bridge.ProtocolError
+	_, isProtocolError := errors.AsType[*bridge.ProtocolError](e)
 	switch {
-	case !errors.As(e, &b) || errors.Is(e, context.DeadlineExceeded):
+	case !isProtocolError || errors.Is(e, context.DeadlineExceeded):
 		w.protocolErrorsSince = time.Time{}
 	case w.protocolErrorsSince.IsZero():
 		w.protocolErrorsSince = now

@@ -128,7 +128,7 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, loadOvertimeMax, previewInterval
 	o.Monitor = r.monitor
 	res, err := runner.Run(running, o)
-	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
+	if e, ok := errors.AsType[*NotReady](err); ok && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
 			err = fmt.Errorf("%w; %s", err, nodeLogTail(res.Dir, e.Node))
 		}

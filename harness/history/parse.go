@@ -95,12 +95,12 @@ var ErrCut = errors.New("not an operation: it ends too early")
 
 // readableJSONError rewrites an error of the parser for a user who does not know Go.
 func readableJSONError(err error) error {
-	var semanticErr *json.SemanticError
-	var broken *jsontext.SyntacticError
+	semanticErr, isSemanticError := errors.AsType[*json.SemanticError](err)
+	broken, isSyntacticError := errors.AsType[*jsontext.SyntacticError](err)
 	switch {
 	case errors.Is(err, ErrTooLong):
 		return ErrTooLong
-	case errors.As(err, &semanticErr):
+	case isSemanticError:
 		field := strings.ReplaceAll(strings.TrimPrefix(string(semanticErr.JSONPointer), "/"), "/", ".")
 		switch {
 		case field == "":
@@ -112,14 +112,14 @@ func readableJSONError(err error) error {
 		}
 		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field, strings.TrimSpace(
 			semanticErr.JSONKind.String()+" "+string(semanticErr.JSONValue)), describeExpectedJSON(semanticErr.GoType))
-	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):
+	case errors.Is(err, jsontext.ErrDuplicateName) && isSyntacticError:
 		return fmt.Errorf("not an operation: field %q is set twice", broken.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		// Callers would take io.EOF for the regular end of the history.
 		return ErrCut
-	case errors.As(err, &broken) && strings.HasSuffix(broken.Err.Error(), "after top-level value"):
+	case isSyntacticError && strings.HasSuffix(broken.Err.Error(), "after top-level value"):
 		return errors.New("not an operation: something follows the object; each needs a line of its own")
-	case errors.As(err, &broken):
+	case isSyntacticError:
 		return fmt.Errorf("not an operation: %w", broken.Err)
 	}
 	return fmt.Errorf("not an operation: %w", err)

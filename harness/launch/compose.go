@@ -122,7 +122,7 @@ func (p preparedJob) runOnComposeProject(ctx context.Context, c harness.Cluster)
 	}
 
 	res, err := p.runOnCluster(ctx, c, p.store.Prepare)
-	if errors.As(err, new(*engine.NotReady)) && ctx.Err() == nil {
+	if _, ok := errors.AsType[*engine.NotReady](err); ok && ctx.Err() == nil {
 		err = fmt.Errorf("%w\nIf that is not a node, or not its port for clients, use --service or "+
 			"--port. If it is a node that serves no clients, state roles in a target file", err)
 	}

@@ -52,7 +52,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 func TestProbeCacheIsSharedOnlyByRunsOfTheSameStore(t *testing.T) {
 	env := Env{ProbeCache: new(sync.Map)}
 	cacheOf := func(settings string, seed uint64) *sync.Map {
-		test := engine.Test{Where: harness.Where{Target: "etcd"}, Settings: []string{settings}, Seed: seed}
+		test := engine.Test{Target: "etcd", Settings: []string{settings}, Seed: seed}
 		run, err := Prepare(t.Context(), Job{test, env})
 		if err != nil {
 			t.Fatal(err)

@@ -142,7 +142,7 @@ func TestCommandRepeatsTheRun(t *testing.T) {
 		}
 	}
 
-	got := launch.Job{Env: launch.Env{Program: "../my tools/cartwheel"}}.CommandLine()
+	got := launch.Job{Program: "../my tools/cartwheel"}.CommandLine()
 	if want := "'../my tools/cartwheel' test --workload cart --nemesis partition --time 30s --seed 0"; got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -85,7 +85,7 @@ func (l *localShell) Exec(ctx context.Context, _ harness.NodeID, command []strin
 	if ctx.Err() != nil {
 		return string(output), 0, ctx.Err()
 	}
-	if errors.As(err, new(*exec.ExitError)) || errors.Is(err, exec.ErrWaitDelay) {
+	if _, ok := errors.AsType[*exec.ExitError](err); ok || errors.Is(err, exec.ErrWaitDelay) {
 		return string(output), c.ProcessState.ExitCode(), nil
 	}
 	return string(output), 0, err

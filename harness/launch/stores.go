@@ -5,7 +5,6 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/reference"
 	"cartwheel/harness/target"
-	"cartwheel/harness/target/thirdparty"
 )
 
 // BuiltinStores lists the stores that need no target file, starting with the reference store.
@@ -26,11 +25,9 @@ func NamedStore(name string) (target.Store, error) {
 // from [reference.Store], unless a run has a client program.
 func referenceNodes() target.Store {
 	return target.Store{
-		Store: thirdparty.Store{
-			Name: harness.ReferenceStoreName, Nodes: reference.DefaultNodes,
-			NodesMin: reference.Replicas,
-		},
-		Doc:  "the store of this repository, after the Dynamo paper",
-		Pods: &target.Pods{Image: docker.StoreImage, Options: reference.ContainerOptions},
+		Name: harness.ReferenceStoreName, Nodes: reference.DefaultNodes,
+		NodesMin: reference.Replicas,
+		Doc:      "the store of this repository, after the Dynamo paper",
+		Pods:     &target.Pods{Image: docker.StoreImage, Options: reference.ContainerOptions},
 	}
 }

@@ -71,9 +71,9 @@ func newWriteLosingStore() launch.Env {
 	s := &writeLosingStore{nodes: fake.New(3), values: make(map[string]string)}
 	open := func(context.Context, thirdparty.Hello) (harness.Client, error) { return s, nil }
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put}}
-	return launch.Env{ExternalNodes: s.nodes, Store: &target.Store{Store: thirdparty.Store{
+	return launch.Env{ExternalNodes: s.nodes, Store: &target.Store{
 		Name: "drowsy", Model: harness.Linearizable, NodesMin: 1, Protocol: thirdparty.NewDriverProtocol(able, open),
-	}}}
+	}}
 }
 
 // isUsageError reports whether err is ErrInvalid and contains the given text.

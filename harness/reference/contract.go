@@ -80,13 +80,13 @@ func (c contractCheckingClient) checkResponse(
 	op string, key store.Key, options any, m store.Meta, err error, ofAnswer func() string,
 ) {
 	var violation string
-	var missed *store.QuorumError
+	missed, isQuorumError := errors.AsType[*store.QuorumError](err)
 	switch {
 	case err == nil:
 		violation = ofAnswer()
 	case op == "get" && !client.Definite(err):
 		violation = "its error says that it may take effect"
-	case errors.As(err, &missed):
+	case isQuorumError:
 		m, violation = missed.Meta, findFailureViolation(op, missed)
 	}
 

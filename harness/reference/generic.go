@@ -19,9 +19,8 @@ func genericWorkload(name string) (harness.Workload, error) {
 		Model:          harness.QuorumSiblings,
 		TTLGranularity: 100 * time.Millisecond,
 		Listings:       harness.Listings{Model: harness.Quorum, Ordered: true},
-		Abilities: harness.Abilities{Contexts: true, Can: []string{
-			harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL,
-		}},
+		Contexts:       true,
+		Can:            []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL},
 	})
 
 	own := slices.DeleteFunc(w.Checkers, func(c harness.Checker) bool {

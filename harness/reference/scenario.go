@@ -22,7 +22,7 @@ func scenarioWorkload() harness.Workload {
 		IfCollected: anything.Bulk().IfCollected,
 	}
 	w.RoundsGenerator = kv.RoundsGenerator(harness.Terms{
-		Model: harness.SiblingsKept, Abilities: harness.Abilities{Can: []string{harness.Delete}},
+		Model: harness.SiblingsKept, Can: []string{harness.Delete},
 	})
 	w.Invoke = w.Perform
 	return w

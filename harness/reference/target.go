@@ -330,8 +330,8 @@ func readingFromError(err error) (harness.Reading, error) {
 		r.Meta = toHarnessMeta(missed.Meta)
 	}
 
-	var call *client.Error
-	if errors.As(err, &call) && call.Op == "delete" {
+	call, isClientError := errors.AsType[*client.Error](err)
+	if isClientError && call.Op == "delete" {
 		r.Write = formatWriteID(call.WriteID)
 	}
 

@@ -19,11 +19,12 @@ func storeNameWithVersion(p harness.Plan) string {
 // third-party store, or the quorums and settings of the reference store.
 func storeOptions(p harness.Plan) string {
 	if t := p.Terms; p.ThirdParty() {
-		s := "model " + string(t.Model)
+		var s strings.Builder
+		s.WriteString("model " + string(t.Model))
 		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
-			s += ", " + name + "=" + t.Settings[name]
+			s.WriteString(", " + name + "=" + t.Settings[name])
 		}
-		return s
+		return s.String()
 	}
 
 	quorum := func(name string, n int, strict bool) string {
@@ -37,15 +38,16 @@ func storeOptions(p harness.Plan) string {
 		return s
 	}
 
-	s := quorum("R", p.Read.R, p.Read.Strict) + ", " + quorum("W", p.Write.W, p.Write.Strict)
+	var s strings.Builder
+	s.WriteString(quorum("R", p.Read.R, p.Read.Strict) + ", " + quorum("W", p.Write.W, p.Write.Strict))
 	if p.Read.Repair != "" {
-		s += ", repair " + p.Read.Repair
+		s.WriteString(", repair " + p.Read.Repair)
 	}
 
 	for _, o := range nonZeroFields(p.Store) {
-		s += ", " + strings.ReplaceAll(o.Name, " ", "-") + "=" + o.Value
+		s.WriteString(", " + strings.ReplaceAll(o.Name, " ", "-") + "=" + o.Value)
 	}
-	return s
+	return s.String()
 }
 
 // nonZeroFields lists the fields of a struct of options that are not zero, named after their JSON

@@ -92,7 +92,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 
 	for t := range s.opts.Concurrency {
 		s.threads = append(s.threads, clientThread{
-			process: t, workerRequest: workerRequest{worker: s.startWorker(ctx, t)},
+			process: t, worker: s.startWorker(ctx, t),
 		})
 	}
 

@@ -99,9 +99,9 @@ func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small replay.
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
 	return replay.Shrink(ctx, replay.ShrinkOptions{
-		Path:   res.Dir,
-		Env:    launch.Env{Results: j.Results},
-		Budget: shrinkTimeoutFactor * s.SeedTimeLimit,
+		Path:    res.Dir,
+		Results: j.Results,
+		Budget:  shrinkTimeoutFactor * s.SeedTimeLimit,
 		OnTry: func(p shrink.Progress) {
 			if p.Tries >= shrinkTries {
 				enough()

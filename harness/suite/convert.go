@@ -35,7 +35,7 @@ func (k *Config) fieldsByFlag() map[string]any {
 
 // JobOf returns the job that the settings describe. An error is about Config.Flags.
 func JobOf(k Config) (launch.Job, error) {
-	j := launch.Job{Test: engine.Test{Name: k.Suite, Mutant: k.Mutant, Control: k.Control}}
+	j := launch.Job{Name: k.Suite, Mutant: k.Mutant, Control: k.Control}
 	j.Dir = k.Dir
 	values, err := url.ParseQuery(k.Flags)
 	if err != nil {

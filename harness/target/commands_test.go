@@ -27,7 +27,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 	for name, protocol := range map[string]thirdparty.Protocol{
 		"leaderless": builtinProtocols()["riak"], "with a leader": builtinProtocols()["etcd"],
 	} {
-		s := Store{Store: thirdparty.Store{Protocol: protocol}}
+		s := Store{Protocol: protocol}
 		if _, ok := s.Connect(engine.Session{Shell: scriptedShell{}}).(harness.Quiescer); ok {
 			t.Errorf("%s: a store without the command is a Quiescer", name)
 		}

@@ -49,7 +49,7 @@ func TestFailedCleanUpIsTheFirstReason(t *testing.T) {
 	for verdict, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
-		a := Assessment{Result: harness.Result{Findings: []harness.Finding{{Verdict: verdict, Summary: "checked"}}}}
+		a := Assessment{Findings: []harness.Finding{{Verdict: verdict, Summary: "checked"}}}
 		a.AddTrouble(doubt.NotCleanedUp, why)
 		res := a.Decide()
 		if res.Verdict != want || res.Reasons[0] != why ||

@@ -182,12 +182,12 @@ func runeEscapePattern(r rune) string {
 		fmt.Sprintf(`(?:&|\\+u0026)(?:amp;)*(?:#0*%d|(?i:#x0*%[1]x)|[A-Za-z]{2,8});`, r),
 	}
 
-	var bytes string
+	var bytes strings.Builder
 	for _, c := range []byte(string(r)) {
-		bytes += fmt.Sprintf(`(?i:(?:%%(?:25)*|\\+x)%02x|\\+%03[1]o)`, c)
+		fmt.Fprintf(&bytes, `(?i:(?:%%(?:25)*|\\+x)%02x|\\+%03[1]o)`, c)
 	}
 
-	ways = append(ways, bytes)
+	ways = append(ways, bytes.String())
 	switch {
 	case r > 0xffff:
 		high, low := utf16.EncodeRune(r)

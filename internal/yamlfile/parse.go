@@ -108,8 +108,8 @@ func errorAt(line int, format string, args ...any) error {
 
 // syntaxError rewrites an error of the parser, and names the usual causes.
 func syntaxError(err error, text string) error {
-	var e *yaml.LoadError
-	if !errors.As(err, &e) {
+	e, ok := errors.AsType[*yaml.LoadError](err)
+	if !ok {
 		return err
 	}
 

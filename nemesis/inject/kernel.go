@@ -29,7 +29,7 @@ func DetectKernelSupport(ctx context.Context, run RunFunc, bindQueue func() erro
 
 	accepts := func(f linkFaults) (bool, error) {
 		_, err := run(ctx, rules(f), rulesCommand("apply", k.Backend)...)
-		if refused := (*ExitError)(nil); errors.As(err, &refused) {
+		if _, ok := errors.AsType[*ExitError](err); ok {
 			return false, nil
 		}
 		return err == nil, err

@@ -44,8 +44,8 @@ func (e *Error) Definite() bool { return e.definite }
 // Definite reports whether a write that failed with err certainly had no effect and will have
 // none.
 func Definite(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e.definite
+	e, ok := errors.AsType[*Error](err)
+	return ok && e.definite
 }
 
 // Outcome returns the outcome of a write that ended with err, which may be nil.

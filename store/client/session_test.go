@@ -19,7 +19,7 @@ func encodeContext(key store.Key, counters ...uint64) []byte {
 	for node, n := range counters {
 		if n > 0 {
 			v = v.With(version.Dot{
-				Actor:   version.Actor{Node: uint64(node + 1), Epoch: 1},
+				Node: uint64(node + 1), Epoch: 1,
 				Counter: n,
 			})
 		}
@@ -167,8 +167,8 @@ func TestUnmetFloorReturnsSessionError(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err = New(connReturning(st.Err()), Options{}).Session().Get(context.Background(), "k", store.ReadOptions{})
-	var behind *store.SessionError
-	if !errors.Is(err, store.ErrSession) || !errors.As(err, &behind) || behind.Meta.Rounds != 7 || !Definite(err) {
+	behind, ok := errors.AsType[*store.SessionError](err)
+	if !errors.Is(err, store.ErrSession) || !ok || behind.Meta.Rounds != 7 || !Definite(err) {
 		t.Errorf("got %v, want a definite session error after 7 rounds", err)
 	}
 }

@@ -117,8 +117,8 @@ func mergeSiblings[T any](live []store.Sibling, decode func(...[]byte) (T, error
 
 // withShrinkAdvice adds advice on how to shrink a value of type T to an ErrTooLarge error.
 func withShrinkAdvice[T any](err error) error {
-	var e *Error
-	if !errors.Is(err, store.ErrTooLarge) || !errors.As(err, &e) {
+	e, isClientError := errors.AsType[*Error](err)
+	if !errors.Is(err, store.ErrTooLarge) || !isClientError {
 		return err
 	}
 	advice := "delete the key and add its value again, while no other client adds"

@@ -98,7 +98,7 @@ func TestCartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 		past := version.Vector{}
 		for n := range uint64(40_000) {
 			past = append(past, version.Dot{
-				Actor: version.Actor{Node: 1 + n + side<<32, Epoch: 1 << 40}, Counter: 1,
+				Node: 1 + n + side<<32, Epoch: 1 << 40, Counter: 1,
 			})
 		}
 		copies = append(copies, append([]byte("C"), version.Set{Vector: past}.Encode()...))

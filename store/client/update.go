@@ -97,8 +97,8 @@ func (c *Client) PutAgain(
 	for unclear := false; ; unclear = true {
 		res, err = c.sendWrite(ctx, w)
 		sent++
-		var e *Error
-		if unclear && errors.As(err, &e) {
+		e, ok := errors.AsType[*Error](err)
+		if unclear && ok {
 			e.definite = false // an earlier attempt may have had an effect
 		}
 		if err == nil || Definite(err) || sent >= attempts || unclear && isFinal(err) || !ctxtime.Sleep(ctx, pause) {
@@ -141,7 +141,7 @@ func (e *updateCallbackError) Unwrap() error { return e.err }
 
 // isFinal reports whether another attempt would fail, too.
 func isFinal(err error) bool {
-	var own *updateCallbackError
-	return errors.As(err, &own) || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrTooLarge) ||
+	_, ok := errors.AsType[*updateCallbackError](err)
+	return ok || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrTooLarge) ||
 		errors.Is(err, store.ErrBadContext) || errors.Is(err, store.ErrClosed)
 }

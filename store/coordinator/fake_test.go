@@ -97,8 +97,8 @@ func withClusterAndMemory(t *testing.T, self int, memoryBytes int64, f func(t *t
 		for i, n := range c.list {
 			// Each node is slightly slower than the previous one, which fixes the order of
 			// answers.
-			c.nodes[n] = &fakeReplica{behaviour: behaviour{delay: time.Duration(
-				i+1) * time.Millisecond}, records: map[store.NodeID]version.Set{}}
+			c.nodes[n] = &fakeReplica{delay: time.Duration(
+				i+1) * time.Millisecond, records: map[store.NodeID]version.Set{}}
 		}
 
 		c.nodes[c.self].delay = 0
@@ -221,7 +221,7 @@ func (c *testCluster) writeToReplica(position int, value string) version.Set {
 func (r *fakeReplica) applyWrite(position int, s version.Set, write storage.Write) version.Set {
 	r.events++
 	dot := version.Dot{
-		Actor:   version.Actor{Node: uint64(position + 1), Epoch: 1},
+		Node: uint64(position + 1), Epoch: 1,
 		Counter: r.events,
 	}
 	return s.Put(write.Past, version.Version{

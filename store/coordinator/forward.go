@@ -84,9 +84,9 @@ func (c *Coordinator) forward(
 			err = fmt.Errorf("dropped the reply: %v", err) // not wrapped: it would pass for a refusal
 		}
 		err = fmt.Errorf("forward: %w", err)
-		var missed *store.QuorumError
+		missed, isQuorumError := errors.AsType[*store.QuorumError](err)
 		switch {
-		case errors.As(err, &missed) && missed.Sent > 0, isFinalRefusal(err):
+		case isQuorumError && missed.Sent > 0, isFinalRefusal(err):
 			return store.WriteResult{}, err
 		case !store.Definite(err):
 			rep.sent++

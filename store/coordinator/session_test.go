@@ -135,8 +135,8 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 					t.Errorf("answered after %v, want %v", took, c.after)
 				}
 
-				var unmet *store.SessionError
-				if errors.As(err, &unmet) != c.unmet ||
+				unmet, ok := errors.AsType[*store.SessionError](err)
+				if ok != c.unmet ||
 					errors.Is(err, store.ErrSession) != c.unmet || (err == nil) == c.unmet {
 					t.Fatalf("got %v, want session error = %t", err, c.unmet)
 				}

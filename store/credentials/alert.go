@@ -35,7 +35,7 @@ func (c *tlsAlertConn) Write(b []byte) (int, error) {
 		// does not block: the connection is closed
 		_, readErr := c.Conn.Read(make([]byte, 1))
 		// This is how crypto/tls reports an alert from the peer.
-		if alert := (*net.OpError)(nil); errors.As(readErr, &alert) && alert.Op == "remote error" {
+		if alert, ok := errors.AsType[*net.OpError](readErr); ok && alert.Op == "remote error" {
 			err = readErr
 		}
 	}

@@ -398,7 +398,7 @@ func TestHintForFormerOwnerGoesToCurrentOwners(t *testing.T) {
 // replaceN2WithN4 begins a change by which n4 takes the place of n2.
 func replaceN2WithN4(h transition.History) (transition.History, error) {
 	roles := h.Newest().Layout.Roles()
-	n4 := ring.Role{Member: store.Member{ID: "n4", Address: "n4:1"}}
+	n4 := ring.Role{ID: "n4", Address: "n4:1"}
 	return h.Commit("n1", 2, []ring.Role{roles[0], roles[2], n4})
 }
 
@@ -478,7 +478,7 @@ func TestRecipientsAreTheTargetOrTheNewOwners(t *testing.T) {
 	p := newFakePeers()
 	was := p.history(t)
 	roles := was.Newest().Layout.Roles()
-	n4 := ring.Role{Member: store.Member{ID: "n4", Address: "n4:1"}}
+	n4 := ring.Role{ID: "n4", Address: "n4:1"}
 	leaves, err := was.Commit("n1", 2, []ring.Role{roles[0], roles[2], n4})
 	if err != nil {
 		t.Fatal(err)

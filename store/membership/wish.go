@@ -96,7 +96,7 @@ func (p *plannedRoles) applyWish(w Wish, waiting []store.Member) error {
 		if i >= 0 {
 			return fmt.Errorf("%s is a member already: %w", w.Node, store.ErrInvalid)
 		}
-		return p.addJoiningNode(w, ring.Role{Member: store.Member{ID: w.Node}}, waiting)
+		return p.addJoiningNode(w, ring.Role{ID: w.Node}, waiting)
 	case Leave:
 		p.roles = slices.Delete(p.roles, i, i+1)
 	case Replace:

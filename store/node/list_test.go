@@ -112,8 +112,8 @@ func TestListingNeedsAQuorumOfEveryPartition(t *testing.T) {
 		c.net.partition(five[:2], five[2:])
 		for _, id := range five {
 			page, err := c.client(id).List(ctx, "", "", 0)
-			var missed *store.QuorumError
-			if !errors.As(err, &missed) || missed.Op != "list" || missed.Acks >= missed.Need {
+			missed, ok := errors.AsType[*store.QuorumError](err)
+			if !ok || missed.Op != "list" || missed.Acks >= missed.Need {
 				t.Errorf("%s on one side of a partition: %v, %v; want a missed quorum", id, page, err)
 			}
 		}

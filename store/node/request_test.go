@@ -61,8 +61,8 @@ func TestRequestHasOneIdOnAllNodes(t *testing.T) {
 
 			cl := c.client("n1")
 			_, err := cl.Put(ctx, key, []byte("milk"), nil, store.WriteOptions{W: 3})
-			var failed *client.Error
-			if !errors.As(err, &failed) || len(failed.Request) != 16 {
+			failed, ok := errors.AsType[*client.Error](err)
+			if !ok || len(failed.Request) != 16 {
 				t.Fatalf("got %v, want an error that names its request", err)
 			}
 

@@ -16,7 +16,7 @@ import (
 
 func roles(ids ...store.NodeID) (out []ring.Role) {
 	for _, id := range ids {
-		out = append(out, ring.Role{Member: store.Member{ID: id, Address: string(id) + ":1"}})
+		out = append(out, ring.Role{ID: id, Address: string(id) + ":1"})
 	}
 	return out
 }

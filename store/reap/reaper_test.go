@@ -159,7 +159,7 @@ func (p fakePeers) Prune(
 }
 
 // entries holds one retired vector entry.
-var entries = version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 3}}
+var entries = version.Vector{{Node: 7, Epoch: 1, Counter: 3}}
 
 // newTestReaper returns the cluster and the reaper of the first owner of partition 0, whose loop
 // does not run.

@@ -8,7 +8,6 @@ import (
 	"cartwheel/store/admin"
 	"cartwheel/store/membership"
 	"cartwheel/store/ring"
-	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
 )
 
@@ -63,8 +62,8 @@ func MembersOf(r *storepb.MembersReply) admin.Members {
 
 	for _, v := range r.GetLive() {
 		m.Live = append(m.Live, admin.LiveVersion{
-			Stamp: transition.Stamp{Number: v.GetNumber(), ID: v.GetId()},
-			Kind:  v.GetKind(),
+			Number: v.GetNumber(), ID: v.GetId(),
+			Kind: v.GetKind(),
 		})
 	}
 
@@ -75,7 +74,7 @@ func MembersOf(r *storepb.MembersReply) admin.Members {
 			Owns:    int(n.GetOwns()),
 			WillOwn: int(n.GetWillOwn()),
 			Up:      n.GetUp(),
-			Notes:   transition.Notes{Acked: n.GetAcked(), Synced: n.GetSynced(), SyncAcked: n.GetSyncAcked()},
+			Acked:   n.GetAcked(), Synced: n.GetSynced(), SyncAcked: n.GetSyncAcked(),
 		})
 	}
 

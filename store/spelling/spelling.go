@@ -54,8 +54,8 @@ func Lookup(environ []string, name string) (value string, found bool) {
 // Flag adds the nearest flag to pflag's error about an unknown one. It returns other errors as they
 // are.
 func Flag(err error, flags *pflag.FlagSet) error {
-	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
 		return err
 	}
 	var known []string

@@ -127,7 +127,7 @@ func archiveOf(tb testing.TB, p ring.Partition, keys ...store.Key) []byte {
 	var b bytes.Buffer
 	w := newArchiveWriter(&b, p)
 	for i, key := range keys {
-		dot := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: uint64(i + 1)}
+		dot := version.Dot{Node: 1, Epoch: 1, Counter: uint64(i + 1)}
 		if err := w.add(key, version.Set{}.Put(nil, version.Version{
 			Dot:   dot,
 			Value: []byte(key),

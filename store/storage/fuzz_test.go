@@ -23,7 +23,7 @@ func FuzzRecord(f *testing.F) {
 	f.Add(key, record{tenure: actorTenure{1, 2, 3}, set: set}.encode(key))
 	f.Add(key, record{
 		tenure: actorTenure{1, 2, 3}, set: set,
-		pruned: version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 2}},
+		pruned: version.Vector{{Node: 7, Epoch: 1, Counter: 2}},
 	}.encode(key))
 
 	f.Fuzz(func(t *testing.T, dbKey, b []byte) {
@@ -74,7 +74,7 @@ func FuzzKeys(f *testing.F) {
 // FuzzLeafAndLease fuzzes the decoders of leaves and leases.
 func FuzzLeafAndLease(f *testing.F) {
 	f.Add(encodeLeaf(leafKey(1, "a"), merkle.Sum{1, 2, 3}))
-	f.Add(counterLease{Identity: Identity{Node: 1, Incarnation: 2}, end: 3}.encode())
+	f.Add(counterLease{Node: 1, Incarnation: 2, end: 3}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if sum, err := decodeLeaf(leafKey(1, "a"), b); err == nil && !bytes.Equal(encodeLeaf(leafKey(1, "a"), sum), b) {
 			t.Errorf("leaf %x is read as %x", b, sum)

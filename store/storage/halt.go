@@ -75,7 +75,7 @@ func (h *haltOnErrorFS) recordResult(what, name string, err error) bool {
 	if err == nil {
 		return true
 	}
-	if at := (*fs.PathError)(nil); !errors.As(err, &at) { // a PathError already names the file
+	if _, ok := errors.AsType[*fs.PathError](err); !ok { // a PathError already names the file
 		err = fmt.Errorf("%s %s: %w", what, name, err)
 	}
 	if h.firstErr.CompareAndSwap(nil, &err) {

@@ -109,8 +109,8 @@ func decodeLease(b []byte) (counterLease, error) {
 		return counterLease{}, fmt.Errorf("identity %x: %w", b, store.ErrCorrupt)
 	}
 	return counterLease{
-		Identity: Identity{Node: binary.BigEndian.Uint64(b[1:]), Incarnation: binary.BigEndian.Uint64(b[9:])},
-		end:      binary.BigEndian.Uint64(b[17:]),
+		Node: binary.BigEndian.Uint64(b[1:]), Incarnation: binary.BigEndian.Uint64(b[9:]),
+		end: binary.BigEndian.Uint64(b[17:]),
 	}, nil
 }
 

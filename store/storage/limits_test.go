@@ -15,7 +15,7 @@ import (
 func TestKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 	full := version.Set{}
 	for n := range store.ObjectSizeBytesMax / store.ValueSizeBytesMax {
-		dot := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: uint64(n + 1)}
+		dot := version.Dot{Node: 1, Epoch: 1, Counter: uint64(n + 1)}
 		full = full.Put(nil, version.Version{Dot: dot, Value: make([]byte, store.ValueSizeBytesMax)})
 	}
 
@@ -32,8 +32,8 @@ func TestKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 }
 
 func TestKeyDoesNotGrowByReplacingSmallSiblings(t *testing.T) {
-	small := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
-	large := version.Dot{Actor: version.Actor{Node: 2, Epoch: 1}, Counter: 1}
+	small := version.Dot{Node: 1, Epoch: 1, Counter: 1}
+	large := version.Dot{Node: 2, Epoch: 1, Counter: 1}
 	over := version.Set{}.Put(nil, version.Version{Dot: small, Value: []byte("ab")}).
 		Put(nil, version.Version{Dot: large, Value: make([]byte, store.ObjectSizeBytesMax)})
 

@@ -169,7 +169,7 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 			case do < 8:
 				sets[key] = mustPut(t, r, key, "", i+1, nil)
 			case do < 12:
-				dot := version.Dot{Actor: version.Actor{Node: 9, Epoch: uint64(i + 1)}, Counter: 1}
+				dot := version.Dot{Node: 9, Epoch: uint64(i + 1), Counter: 1}
 				sets[key] = sets[key].Put(nil, version.Version{Dot: dot, Tombstone: true})
 				_, err = r.MergeAll(ctx, partitionOf(key), []State{{Key: key, Set: sets[key]}})
 			case do < 17:

@@ -270,8 +270,8 @@ func (k *pebbleKV) unlockDir() error {
 // isSystemError reports whether an error comes from the operating system, other than for a missing
 // file. Any other error of the engine means that its files are damaged.
 func isSystemError(err error) bool {
-	var code syscall.Errno
-	return errors.As(err, &code) && code != syscall.ENOENT
+	code, ok := errors.AsType[syscall.Errno](err)
+	return ok && code != syscall.ENOENT
 }
 
 type pebbleKV struct {

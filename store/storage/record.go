@@ -175,5 +175,5 @@ func (r record) nextDot(identity Identity, counter uint64) (actorTenure, version
 	if !t.isValidFor(identity) {
 		t = actorTenure{node: identity.Node, incarnation: identity.Incarnation, epoch: counter}
 	}
-	return t, version.Dot{Actor: version.Actor{Node: t.node, Epoch: t.epoch}, Counter: counter}
+	return t, version.Dot{Node: t.node, Epoch: t.epoch, Counter: counter}
 }

@@ -31,10 +31,10 @@ func TestRecordsSurviveEncodingAndDamageIsSeen(t *testing.T) {
 		}
 
 		for n := range rapid.IntRange(0, 3).Draw(t, "pruned") {
-			r.pruned = r.pruned.With(version.Dot{Actor: version.Actor{
+			r.pruned = r.pruned.With(version.Dot{
 				Node:  number.Draw(t, "gone"),
-				Epoch: uint64(n),
-			}, Counter: uint64(n) + 1})
+				Epoch: uint64(n), Counter: uint64(n) + 1,
+			})
 		}
 
 		key := []byte("d/k")

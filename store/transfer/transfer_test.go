@@ -295,7 +295,7 @@ func TestNewOwnerReceivesPrunedEntries(t *testing.T) {
 
 	state := storage.State{
 		Key: "k", Set: set,
-		Pruned: version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 3}},
+		Pruned: version.Vector{{Node: 7, Epoch: 1, Counter: 3}},
 	}
 	for _, n := range nodes[:3] {
 		if _, err := c.disks[n].MergeAll(t.Context(), c.partitionOf("k"), []storage.State{state}); err != nil {

@@ -152,7 +152,7 @@ func prunedOf(key store.Key) version.Vector {
 	if len(key)%2 == 0 {
 		return nil
 	}
-	return version.Vector{{Actor: version.Actor{Node: 9, Epoch: 1}, Counter: uint64(len(key))}}
+	return version.Vector{{Node: 9, Epoch: 1, Counter: uint64(len(key))}}
 }
 
 func (f fakeDisk) MergeAll(ctx context.Context, _ ring.Partition, states []storage.State) (int, error) {
@@ -186,7 +186,7 @@ func (f fakeDisk) TreeLeaves(
 }
 
 func stateOf(value string) version.Set {
-	dot := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
+	dot := version.Dot{Node: 1, Epoch: 1, Counter: 1}
 	return version.Set{}.Put(nil, version.Version{Dot: dot, Value: []byte(value)})
 }
 

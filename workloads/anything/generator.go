@@ -34,14 +34,14 @@ type opMix struct {
 // Generator generates random gets, puts and deletes with random options.
 func Generator(s harness.Setup) harness.Generator {
 	r := rand.New(rand.NewPCG(s.Seed, 0xa11))
-	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, generatorState{opMix: opMix{
+	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, generatorState{
 		reads:    oneOf(r, 0.3, 0.6),
 		deletes:  oneOf(r, 0, 0.3),
 		blind:    oneOf(r, 0, 0.2, 1),
 		hot:      oneOf(r, 0.1, 0.5, 0.95),
 		rare:     oneOf(r, 0, 0.2, 0.6),
 		coldKeys: oneOf(r, 3, 20, 200),
-	}})
+	})
 }
 
 // A generatorState is the state of all clients. It is immutable.

@@ -52,7 +52,7 @@ func CheckExecutable(command, dir string) error {
 	if err == nil {
 		err = bridge.Options{Command: words, Dir: dir}.Check()
 	}
-	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) {
+	if b, ok := errors.AsType[*bridge.ProtocolError](err); ok {
 		return fmt.Errorf("the workload program %s: %s", b.Problem, b.Remedy)
 	}
 	if err != nil {

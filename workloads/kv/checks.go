@@ -162,10 +162,11 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 		return keys
 	}
 
-	parts := workloads.Parts{Checks: verifying, Workload: harness.Workload{
+	parts := workloads.Parts{
+		Checks:    verifying,
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		UnconvergedKeys: unsettled, UnconvergedPerKey: true, Adjustable: w.Adjustable,
-	}}
+	}
 
 	strict := claims
 	strict.Mode = checker.Strict

@@ -190,9 +190,10 @@ func (g deleteGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		if len(g.waiting) >= waitingKeysMax {
 			plans = plans[:quickLifecycles]
 		}
-		*s = threadState{step: stepWrite, keyLifecycle: keyLifecycle{
-			key: g.keyName(g.keys), plan: plans[g.keys%len(plans)],
-		}}
+		*s = threadState{
+			step: stepWrite,
+			key:  g.keyName(g.keys), plan: plans[g.keys%len(plans)],
+		}
 		g.keys++
 	}
 

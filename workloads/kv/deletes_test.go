@@ -117,9 +117,9 @@ func TestCorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 		}
 
 		for seed := range uint64(6) {
-			s := &unreliableStore{siblingStore: siblingStore{
+			s := &unreliableStore{
 				drops: !able.Contexts, keys: map[string][]harness.Sibling{},
-			}}
+			}
 			s.marks = seed%2 == 1
 			h, err := gentest.Simulate(w.Generator(harness.Setup{Seed: seed}),
 				gentest.Options{Seed: seed, Threads: 4, OpsMax: 1500, Execute: s.do})

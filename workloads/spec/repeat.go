@@ -36,14 +36,15 @@ func repeatCommand(lookup func(string) (string, bool), s Settings, run string) s
 }
 
 func repeatVariables(lookup func(string) (string, bool), s Settings) string {
-	variables := fmt.Sprint("SEED=", s.Seed)
+	var variables strings.Builder
+	variables.WriteString(fmt.Sprint("SEED=", s.Seed))
 	if !s.isPlainTest() {
-		variables += " CLUSTER=" + s.Cluster
+		variables.WriteString(" CLUSTER=" + s.Cluster)
 	}
 	for _, name := range []string{"N", "R", "W", "TIME", "STORES"} {
 		if value, _ := lookup(name); value != "" {
-			variables += " " + name + "=" + plaintext.ShellWord(value)
+			variables.WriteString(" " + name + "=" + plaintext.ShellWord(value))
 		}
 	}
-	return variables
+	return variables.String()
 }

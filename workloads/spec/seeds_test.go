@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 )
 
@@ -64,7 +63,7 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		"without its required event": {found("a", "an event"), false},
 	} {
 		c.res.Plan.Control = true
-		_, final := tryShortControl(launch.Job{Test: engine.Test{Time: time.Minute}}, runEventPrinter{w: io.Discard},
+		_, final := tryShortControl(launch.Job{Time: time.Minute}, runEventPrinter{w: io.Discard},
 			func(k launch.Job) harness.Result {
 				if k.Time != shortLoadDuration {
 					t.Errorf("got %v of load, want %v", k.Time, shortLoadDuration)

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"strconv"
+	"strings"
 	"testing"
 
 	"cartwheel/harness"
@@ -27,10 +28,10 @@ func FuzzRuns(variable string) int {
 
 // Print formats a history with one line per operation.
 func Print(h []harness.Op) string {
-	s := ""
+	var s strings.Builder
 	for _, op := range h {
-		s += fmt.Sprintf("%d %d %s %s %s %s ctx=%q sees=%v\n",
+		fmt.Fprintf(&s, "%d %d %s %s %s %s ctx=%q sees=%v\n",
 			op.Time, op.Process, op.Kind, op.F, op.Key, op.Value, op.Context, op.Siblings)
 	}
-	return s
+	return s.String()
 }

@@ -88,7 +88,7 @@ func TestGraphStaysLinearIfAllWritesAreLost(t *testing.T) {
 		fmt.Fprintf(&text, "ok %d %d: r x null; append x %d\n", 2*i, 2*i+1, i)
 	}
 
-	a := &analysis{Options: Options{Model: harness.Serializable}}
+	a := &analysis{Model: harness.Serializable}
 	if err := a.loadTransactions(parse(t, text.String())); err != nil {
 		t.Fatal(err)
 	}

@@ -21,8 +21,10 @@ func attemptsOf(about Probe, script string) (all []Attempt) {
 		}
 
 		for _, letter := range round {
-			a := Attempt{Done: &harness.Op{Kind: harness.Fail, Error: "failed", Time: now, GivenUp: letter == 'x'}}
-			a.ProbeRequest = ProbeRequest{Probe: about, Round: i + 1, Role: Suspect, Deadline: time.Minute}
+			a := Attempt{
+				Done:         &harness.Op{Kind: harness.Fail, Error: "failed", Time: now, GivenUp: letter == 'x'},
+				ProbeRequest: ProbeRequest{Probe: about, Round: i + 1, Role: Suspect, Deadline: time.Minute},
+			}
 			if unicode.IsUpper(letter) {
 				a.Role = Control
 			}

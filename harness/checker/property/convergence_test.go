@@ -46,7 +46,8 @@ func drawConvergenceCase(seed uint64) convergenceCase {
 	r := runner.RandomStream(seed, "case")
 	upTo := func(d time.Duration) time.Duration { return 1 + time.Duration(r.Int64N(int64(d))) }
 
-	c := convergenceCase{seed: seed, replicaDesign: replicaDesign{
+	c := convergenceCase{
+		seed: seed,
 		reads: chooseFrom(r,
 			ownReplica, randomReplica, roundRobin, fastestReplica, twoReplicas, rotatingReplica, stickyReplica),
 		rotationPeriod: s/2 + upTo(3*s),
@@ -56,7 +57,7 @@ func drawConvergenceCase(seed uint64) convergenceCase {
 		outageStart:    s + upTo(4*s),
 		outageEnd:      6 * s,
 		failureShare:   chooseFrom(r, 0, 0, 0.03, 0.2),
-	}}
+	}
 	c.gateway = c.reads != ownReplica && r.IntN(2) == 0
 	c.workload = chooseFrom(r, "register", "unique", "delete", "set", "counter", "scan", "cart")
 	c.model = chooseFrom(r, harness.EventuallyOne, harness.LastWriteWins, harness.SiblingsKept)
@@ -199,9 +200,10 @@ func (c convergenceCase) allowedVerdicts(divergentKeys int) (truth string, allow
 // unrepairedCase returns a store in which about 50 keys stay stale on a replica that answers a third
 // of the reads.
 func unrepairedCase() convergenceCase {
-	return convergenceCase{workload: "unique", model: harness.EventuallyOne, replicaDesign: replicaDesign{
+	return convergenceCase{
+		workload: "unique", model: harness.EventuallyOne,
 		reads: randomReplica, repair: noRepair, outageStart: 2 * s, outageEnd: 4 * s,
-	}}
+	}
 }
 
 func TestUnsteadyKeysExcuseNoLostWrite(t *testing.T) {

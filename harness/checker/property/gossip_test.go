@@ -174,8 +174,10 @@ func (g *gossipStore) do(n harness.NodeID, op harness.Op) (harness.Reading, erro
 func runGossip(t *testing.T, test string) (res harness.Result) {
 	words := strings.Fields(test)
 	g := &gossipStore{words: words, rows: map[string]cells{}, hiding: map[string]gossipMessage{}}
-	terms := harness.Terms{Model: harness.ConsistencyModel(words[1]), MergesFields: g.has("merges-fields")}
-	terms.Can = strings.Fields("get put cas put-if-absent add get-fields put-fields")
+	terms := harness.Terms{
+		Model: harness.ConsistencyModel(words[1]), MergesFields: g.has("merges-fields"),
+		Can: strings.Fields("get put cas put-if-absent add get-fields put-fields"),
+	}
 	terms.Decrements, terms.Rewrites = g.has("decrements"), g.has("rewrites")
 	if g.has("zones") {
 		terms.Zones, terms.LocalQuorum = twoZones, true

@@ -88,12 +88,14 @@ func (l *lossCollector) addKey(k *keyHistory, r finalState) {
 }
 
 func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
-	l := lossCollector{FinalState: f, faults: timeline.Windows(h.Shared()), kind: map[Type]string{
+	kinds := map[Type]string{
 		Register: replica.LostWrite, Set: datatype.LostElement, List: datatype.LostElement,
 		Counter: datatype.LostCount,
-	}[f.Type]}
-
-	l.readers = make(map[harness.NodeID]bool)
+	}
+	l := lossCollector{
+		FinalState: f, faults: timeline.Windows(h.Shared()), kind: kinds[f.Type],
+		readers: make(map[harness.NodeID]bool),
+	}
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
 	deletes := deleteCounts{tombstoneLifetime: f.TombstoneLifetime}

@@ -148,7 +148,7 @@ func storeFor(row string, model harness.ConsistencyModel) (*fakeStore, harness.T
 	if keys {
 		s.can = []string{harness.Get, harness.Put}
 	}
-	return s, harness.Terms{Model: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings}}
+	return s, harness.Terms{Model: model, Can: s.can, Contexts: s.siblings}
 }
 
 func matrixRows() (all [][]string) {

@@ -65,7 +65,7 @@ func stateAfter(data property.Type, writes []call) []harness.Sibling {
 // randomCalls has equal times, repeated values, deletes and all outcomes.
 func randomCalls(r *rand.Rand, data property.Type) (writes, reads []call) {
 	for i := range 1 + r.IntN(4) {
-		w := call{Op: harness.Op{F: harness.Add, Element: "1"}, from: r.IntN(12)}
+		w := call{F: harness.Add, Element: "1", from: r.IntN(12)}
 		w.to = w.from + r.IntN(4)
 		w.Kind = []harness.Kind{harness.Fail, harness.Info, harness.OK}[min(2, r.IntN(8))]
 		switch {
@@ -81,7 +81,7 @@ func randomCalls(r *rand.Rand, data property.Type) (writes, reads []call) {
 	}
 
 	for range 1 + r.IntN(3) {
-		get := call{Op: harness.Op{F: harness.Get, Kind: harness.OK}, from: r.IntN(18)}
+		get := call{F: harness.Get, Kind: harness.OK, from: r.IntN(18)}
 		get.to = get.from + r.IntN(4)
 		get.Siblings = stateAfter(data, slices.DeleteFunc(slices.Clone(writes), func(w call) bool {
 			return r.IntN(4) == 0 || w.from > get.to+1

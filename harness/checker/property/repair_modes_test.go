@@ -71,9 +71,10 @@ func TestVerdictIsTrueInEveryModeOfRepair(t *testing.T) {
 
 // quorumCase returns a correct store with R = W = 2 in which refused writes stay on one replica.
 func quorumCase(declared harness.RepairMode, repair repairPolicy) convergenceCase {
-	return convergenceCase{workload: "unique", model: harness.Quorum, declared: declared, replicaDesign: replicaDesign{
+	return convergenceCase{
+		workload: "unique", model: harness.Quorum, declared: declared,
 		reads: overlappingQuorums, repair: repair, outageStart: 2 * s, outageEnd: 4 * s,
-	}}
+	}
 }
 
 func expectResult(t *testing.T, res harness.Result, want harness.Verdict, phrases ...string) {

@@ -33,8 +33,10 @@ func TestLimitsReachTheSearchesOfAllWorkloads(t *testing.T) {
 	}
 
 	all := append(reference.Workloads(), combined)
-	terms := harness.Terms{Model: harness.Linearizable}
-	terms.Can = slices.Concat(harness.Functions(), harness.Optional.Functions())
+	terms := harness.Terms{
+		Model: harness.Linearizable,
+		Can:   slices.Concat(harness.Functions(), harness.Optional.Functions()),
+	}
 	for _, name := range kv.Names() {
 		// Workloads with deletes have another checker of the name "register", which takes no
 		// limits.

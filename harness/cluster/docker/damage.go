@@ -111,7 +111,7 @@ func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command fu
 	}
 
 	output, err := execInContainer(ctx, r.cli, id, "", command(dir)...)
-	if failed := (*inject.ExitError)(nil); errors.As(err, &failed) {
+	if failed, ok := errors.AsType[*inject.ExitError](err); ok {
 		err = fmt.Errorf("%s: %s", r.factory.opts.forNode(n).Data, strings.TrimSpace(failed.Stderr))
 		if failed.Status == inject.StatusUnchanged {
 			return fmt.Errorf("%w: %w", harness.ErrNothingToLose, err)

@@ -382,7 +382,7 @@ func (p *podFactory) storeSpec(self peer, host string, command []string) contain
 		config: config,
 		host: &container.HostConfig{
 			NetworkMode:    container.NetworkMode("container:" + host),
-			Resources:      container.Resources{Ulimits: p.ulimits},
+			Ulimits:        p.ulimits,
 			ReadonlyRootfs: true,
 			CapDrop:        []string{"ALL"},
 			SecurityOpt:    []string{"no-new-privileges"},

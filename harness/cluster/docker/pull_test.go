@@ -16,9 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 )
 
@@ -77,7 +75,7 @@ func TestRunPullsTheImageThatItIsGiven(t *testing.T) {
 	docker.NeedEngine(t)
 	ref := serveImage(t, func() {})
 	_, ended := launch.Run(t.Context(), launch.Job{
-		Test: engine.Test{Where: harness.Where{Target: "etcd"}, Nodes: 1, Nemesis: "none", Image: ref},
+		Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref,
 	}) // the image has no store to start
 	if _, err := docker.ImageContents(t.Context(), ref); err != nil {
 		t.Errorf("%v; the run ended with %v", err, ended)

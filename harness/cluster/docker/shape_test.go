@@ -13,7 +13,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/nemesis/inject"
 )
 
 // datagramStats is a chatter's statistics about the datagrams from one peer.
@@ -264,7 +263,7 @@ func TestUnsupportedShapesAreRefused(t *testing.T) {
 		}
 	}
 
-	c.kernel = func() kernelSupport { return kernelSupport{KernelSupport: inject.KernelSupport{Loss: true}} }
+	c.kernel = func() kernelSupport { return kernelSupport{Loss: true} }
 	err := c.Shape(t.Context(), "f1", link, harness.Shape{Delay: time.Second})
 	if err == nil || !strings.Contains(err.Error(), "no delay here, only [loss nth]") {
 		t.Errorf("delay where there is no queue: got %v", err)

@@ -8,7 +8,7 @@ import (
 )
 
 func TestDeletionExplainsNoEarlierExit(t *testing.T) {
-	own := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
+	own := corev1.Pod{UID: "a"}
 	for name, next := range map[string]metav1.ObjectMeta{
 		"terminating": {UID: "a", DeletionTimestamp: new(metav1.Now())},
 		"gone":        {},
@@ -30,7 +30,7 @@ func TestOnlyAnEvictionByTheKubeletExplainsAnEarlierExit(t *testing.T) {
 	for reason, want := range map[string]string{
 		corev1.PodReasonTerminationByKubelet: "c1", "EvictionByEvictionAPI": "",
 	} {
-		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
+		pod := corev1.Pod{UID: "a"}
 		n := &node{process: processIdentity{container: "c1"}}
 		n.podNetwork.Store(&podNetwork{uid: "a"})
 		n.recordContainerEnd(pod, false)

@@ -15,7 +15,6 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
 	"cartwheel/harness/runner/monitor"
-	"cartwheel/nemesis/inject"
 )
 
 // A ReferenceCluster runs the reference store as a StatefulSet. Its data lasts as long as
@@ -133,8 +132,8 @@ func (c *ReferenceCluster) podManifest(name string) corev1.Pod {
 	pod := c.opts.podManifest(name, box)
 	for _, m := range box.VolumeMounts {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{
-			Name:         m.Name,
-			VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+			Name:     m.Name,
+			EmptyDir: &corev1.EmptyDirVolumeSource{},
 		})
 	}
 	return pod
@@ -143,7 +142,7 @@ func (c *ReferenceCluster) podManifest(name string) corev1.Pod {
 // awaitPod waits for a node's pod.
 func (c *ReferenceCluster) awaitPod(ctx context.Context, n *node) error {
 	address, err := c.opts.awaitPodRunning(ctx, n.pod)
-	n.podNetwork.Store(&podNetwork{Site: inject.Site{Address: address, Shell: c.opts.podShell(n.pod)}})
+	n.podNetwork.Store(&podNetwork{Address: address, Shell: c.opts.podShell(n.pod)})
 	return err
 }
 

@@ -331,7 +331,7 @@ func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string) 
 		output, err = shell.Run(ctx, "", append([]string{
 			"bash", "-c", `exec "$@" 2>&1 8<&-`, "command",
 		}, command...)...)
-		if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
+		if exit, ok := errors.AsType[*inject.ExitError](err); ok {
 			output, status, err = exit.Stderr, exit.Status, nil
 		}
 		return err

@@ -169,7 +169,7 @@ func (h *host) uploadShaper(ctx context.Context, shaper []byte) error {
 // the host.
 func (h *host) runScript(ctx context.Context, args ...string) (string, error) {
 	out, err := h.storeShell.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
-	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*inject.ExitError](err); ok {
 		return "", errors.New(strings.TrimSpace(exit.Stderr))
 	}
 	return out, err

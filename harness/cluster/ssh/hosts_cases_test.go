@@ -29,7 +29,7 @@ func (l lab) test(k engine.Test) harness.Result {
 	l.Helper()
 	k.SSH, k.SSHConfig, k.Target = hostList, l.config, targetFile
 	k.Seed, k.Rate = 1, 30
-	res, err := launch.Run(l.Context(), launch.Job{Test: k, Env: launch.Env{Results: l.TempDir()}})
+	res, err := launch.Run(l.Context(), launch.Job{Test: k, Results: l.TempDir()})
 	must(l.T, err)
 	return res
 }
@@ -103,7 +103,7 @@ func testUntouched(t *testing.T, l lab) {
 	defer l.startEtcd(l.ips, true)
 	res := l.test(engine.Test{
 		Nemesis: "partition=isolate", Time: 10 * time.Second,
-		Where: harness.Where{NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379")},
+		NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379"),
 	})
 	if res.Verdict != harness.Unknown || !strings.HasPrefix(res.Reasons[0], "no partition dropped") {
 		t.Errorf("got %s: %s, want unknown because no partition dropped a packet", res.Verdict, res.Reasons)

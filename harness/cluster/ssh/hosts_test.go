@@ -19,7 +19,6 @@ import (
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/ssh"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 )
@@ -229,7 +228,7 @@ func cluster(t *testing.T, config string) *ssh.Cluster { return clusterOf(t, con
 
 func clusterOf(t *testing.T, config, file string) *ssh.Cluster {
 	c, _, err := launch.Hosts(t.Context(), launch.Job{
-		Test: engine.Test{Where: harness.Where{SSH: hostList, SSHConfig: config, Target: file}},
+		SSH: hostList, SSHConfig: config, Target: file,
 	})
 	must(t, err)
 	return c.(*ssh.Cluster)
@@ -285,11 +284,11 @@ func TestHosts(t *testing.T) {
 	}
 
 	step("etcd is valid under all faults", func(t *testing.T, l lab) {
-		res, err := launch.Run(t.Context(), launch.Job{Test: engine.Test{
-			Where:   harness.Where{SSH: hostList, SSHConfig: l.jump, Target: targetFile},
+		res, err := launch.Run(t.Context(), launch.Job{
+			SSH: hostList, SSHConfig: l.jump, Target: targetFile,
 			Nemesis: "partition,packet,pause,kill,clock,operator", Time: 40 * time.Second, Rate: 30,
-			Seed: 1,
-		}, Env: launch.Env{Results: t.TempDir()}})
+			Seed: 1, Results: t.TempDir(),
+		})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Errorf("got %s, %v: %s; want valid", res.Verdict, err, res.Reasons)
 		}
@@ -304,14 +303,14 @@ func TestHosts(t *testing.T) {
 		const crashes = "echo 'Segmentation fault' >>/var/log/cartwheel-start.log"
 		l.on(0, crashes)
 		var once sync.Once
-		res, err := launch.Run(t.Context(), launch.Job{Test: engine.Test{
-			Where:   harness.Where{SSH: hostList, SSHConfig: l.config, Target: targetFile},
-			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1,
-		}, Env: launch.Env{Results: t.TempDir(), Progress: func(p runner.Progress) {
-			if p.Phase == harness.Load {
-				once.Do(func() { l.on(1, crashes) })
-			}
-		}}})
+		res, err := launch.Run(t.Context(), launch.Job{
+			SSH: hostList, SSHConfig: l.config, Target: targetFile,
+			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1, Results: t.TempDir(), Progress: func(p runner.Progress) {
+				if p.Phase == harness.Load {
+					once.Do(func() { l.on(1, crashes) })
+				}
+			},
+		})
 		if err != nil || !strings.Contains(res.Reasons[0], "crash freedom: n2 crashed by") {
 			t.Errorf("got %s, %v: %s; want a crash of n2", res.Verdict, err, res.Reasons)
 		}

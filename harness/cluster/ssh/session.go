@@ -54,7 +54,7 @@ func sshCommand(ctx context.Context, config string, d Destination, options []str
 // resolveHostName returns the name or address that the user's configuration has for a destination.
 func resolveHostName(ctx context.Context, config string, d Destination) (string, error) {
 	out, err := sshCommand(ctx, config, d, []string{"-G", "-T"}).Output()
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return "", errors.New(strings.TrimSpace(string(exit.Stderr)))
 	} else if err != nil {
 		return "", fmt.Errorf("%w; install the OpenSSH client", err)

@@ -133,11 +133,9 @@ func (r *scenarioRunner) runScenario(
 ) (o scenarioOutcome, err error) {
 	s := r.scenarios[i]
 	j := launch.Job{
-		Test: engine.Test{
-			Name: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Settings: s.Settings,
-			Cluster: "sim", Seed: seed, Time: r.time, Overlay: overlay,
-		},
-		Env: launch.Env{Results: filepath.Join(r.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed))},
+		Name: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Settings: s.Settings,
+		Cluster: "sim", Seed: seed, Time: r.time, Overlay: overlay,
+		Results: filepath.Join(r.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
 	}
 
 	if err := os.MkdirAll(j.Results, 0o755); err != nil {

@@ -68,8 +68,8 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 				"--workers", "1", "--time", "5s", "--limit", "3s", "--keep-going")
 			search.Env = append(os.Environ(), "PLANTED="+c.name)
 			out, err := search.Output()
-			var exit *exec.ExitError
-			if !errors.As(err, &exit) || exit.ExitCode() != exitInvalid {
+			exit, ok := errors.AsType[*exec.ExitError](err)
+			if !ok || exit.ExitCode() != exitInvalid {
 				t.Errorf("got %v, want exit code %d", err, exitInvalid)
 			}
 			for _, want := range []string{

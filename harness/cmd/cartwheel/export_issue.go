@@ -57,7 +57,7 @@ func writeIssue(w io.Writer, dir, program string) error {
 			issue.Schedule = strings.ReplaceAll(string(faults), `},{"id"`, "},\n {\"id\"")
 		}
 		t.Dir = ""
-		issue.Command = launch.Job{Test: t, Env: launch.Env{Program: "cartwheel"}}.CommandLine()
+		issue.Command = launch.Job{Test: t, Program: "cartwheel"}.CommandLine()
 		issue.RequiredFiles = launch.CommandRequirements(t)
 	}
 	return issue.Write(w)

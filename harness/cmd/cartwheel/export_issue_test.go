@@ -49,7 +49,7 @@ func TestIssueHasWhatAMaintainerNeeds(t *testing.T) {
 		},
 	}
 
-	test := &engine.Test{Where: harness.Where{Target: "etcd", Client: "./c.py", Dir: "/home/me"}, Nemesis: "pause"}
+	test := &engine.Test{Target: "etcd", Client: "./c.py", Dir: "/home/me", Nemesis: "pause"}
 	out := expectOutput(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitValid,
 		"# etcd 3.4.23 violated", "**Version:** 3.4.23", "reads=serializable",
 		"violated:** linearizability for registers", "put b, key k  ok", "get, key k    a",

@@ -72,14 +72,14 @@ func subcommandsHelp(c *cobra.Command) (text string) {
 	}
 
 	for _, g := range commandGroups {
-		lines := ""
+		var lines strings.Builder
 		for name := range strings.FieldsSeq(g.names) {
 			if sub, _, err := c.Find([]string{name}); err == nil && !sub.Hidden {
-				lines += line(sub)
+				lines.WriteString(line(sub))
 			}
 		}
-		if lines != "" {
-			text += "\n " + g.title + "\n" + lines
+		if lines.Len() > 0 {
+			text += "\n " + g.title + "\n" + lines.String()
 		}
 	}
 	return text

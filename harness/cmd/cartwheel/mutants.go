@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/launch"
 )
@@ -111,7 +110,7 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
 func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, document string) error {
-	if err := launch.Check(ctx, launch.Job{Test: engine.Test{Cluster: s.Cluster, Time: s.Time}}); err != nil {
+	if err := launch.Check(ctx, launch.Job{Cluster: s.Cluster, Time: s.Time}); err != nil {
 		return err
 	}
 	return mutants.WithCheckout(ctx, func(checkout *mutants.Checkout) error {

@@ -29,7 +29,7 @@ func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next
 	}
 
 	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
-	var store string
+	var store strings.Builder
 	for _, o := range option.Table {
 		ofStore := slices.Contains([]string{option.StoreGroup, option.TimeoutsGroup, option.CrashesGroup}, o.Group)
 		ownWorkload := o.Name == "workload" && strings.Contains(t.Workload, "/")
@@ -39,7 +39,7 @@ func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next
 		}
 		for _, value := range o.Values(t) {
 			for _, word := range o.Arguments(value) {
-				store += " " + plaintext.ShellWord(word)
+				store.WriteString(" " + plaintext.ShellWord(word))
 			}
 		}
 	}
@@ -56,7 +56,7 @@ func (a *app) nextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) (next
 		next = []report.Command{{Purpose: "keep as a test", Line: save}}
 	}
 	return append(next, report.Command{
-		Purpose: "search with all workloads and faults", Line: program + " hunt" + store + " --budget 10m",
+		Purpose: "search with all workloads and faults", Line: program + " hunt" + store.String() + " --budget 10m",
 	})
 }
 

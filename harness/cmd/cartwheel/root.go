@@ -71,7 +71,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	skip := errors.Is(err, errSkip)
 
 	err = secret.Error(err, secret.FindInArguments(args).Mask)
-	if failure := (custom.GreetingError{}); errors.As(err, &failure) {
+	if failure, ok := errors.AsType[custom.GreetingError](err); ok {
 		a.print("UNKNOWN: %v", failure)
 		a.verdict, err = harness.Worst(a.verdict, harness.Unknown), nil
 	}

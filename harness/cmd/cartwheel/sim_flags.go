@@ -40,8 +40,8 @@ func (a *app) addSearchFlags(c *cobra.Command, s *search.Search, commands option
 	})
 
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		var unknown *pflag.NotExistError
-		if errors.As(err, &unknown) && c.Flags().Lookup("seeds") != nil &&
+		unknown, ok := errors.AsType[*pflag.NotExistError](err)
+		if ok && c.Flags().Lookup("seeds") != nil &&
 			new(app).testCommand().Flags().Lookup(unknown.GetSpecifiedName()) != nil {
 			err = flagNeedsRealNodesError("--" + unknown.GetSpecifiedName())
 		}

@@ -119,11 +119,13 @@ func TestNeedsAllIsFalseForWorkloadsWithoutTransactions(t *testing.T) {
 		"set": all, "counter": all, "list-append": plain, "ttl": all, "scan": all, "fields": plain,
 	} {
 		for _, model := range models {
-			terms := harness.Terms{Model: model, Listings: harness.Listings{Rows: true}}
-			terms.Contexts = slices.Contains(siblings, model)
-			terms.Can = []string{
-				harness.Get, harness.Put, harness.Delete, harness.CAS, harness.Add, harness.Append,
-				harness.GetLocal, harness.PutTTL, harness.Scan, harness.GetFields, harness.PutFields,
+			terms := harness.Terms{
+				Model: model, Listings: harness.Listings{Rows: true},
+				Contexts: slices.Contains(siblings, model),
+				Can: []string{
+					harness.Get, harness.Put, harness.Delete, harness.CAS, harness.Add, harness.Append,
+					harness.GetLocal, harness.PutTTL, harness.Scan, harness.GetFields, harness.PutFields,
+				},
 			}
 			w, err := kv.New(name, terms)
 			if err != nil {

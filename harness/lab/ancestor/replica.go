@@ -152,10 +152,7 @@ func (d dottedVectorState) context() causalContext { return causalContext{vector
 func (d dottedVectorState) clockSize() int         { return len(d.set.Vector) }
 
 func (d dottedVectorState) put(e putEvent) replicaState {
-	dot := version.Dot{
-		Actor:   version.Actor{Node: uint64(e.node) + 1, Epoch: e.epoch},
-		Counter: e.step,
-	}
+	dot := version.Dot{Node: uint64(e.node) + 1, Epoch: e.epoch, Counter: e.step}
 	return dottedVectorState{d.set.Put(e.past.vector, version.Version{
 		Dot:   dot,
 		Value: binary.BigEndian.AppendUint64(nil, uint64(e.write)),

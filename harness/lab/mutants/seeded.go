@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
@@ -163,7 +162,8 @@ func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err
 func (s CatalogueCampaign) runTrial(
 	ctx context.Context, c *Checkout, t mutation.Trial,
 ) (res harness.Result, err error) {
-	j := launch.Job{Env: s.Env, Test: engine.Test{
+	j := launch.Job{
+		Env:      s.Env,
 		Name:     t.Mutant,
 		Workload: t.Workload,
 		Nemesis:  t.Nemesis,
@@ -171,7 +171,7 @@ func (s CatalogueCampaign) runTrial(
 		Seed:     t.Seed,
 		Time:     s.Time,
 		Overlay:  t.Overlay,
-	}}
+	}
 	j.Results = filepath.Join(s.ResultsDir, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed))
 
 	// An interrupted campaign may have left files there.

@@ -155,7 +155,7 @@ func TestTrialNamesTheStepThatFailed(t *testing.T) {
 	kill := &harness.Fault{ID: "f1", Kind: "kill", Nodes: []harness.NodeID{"n2", "n3"}}
 	write := step{requests: []request{{f: harness.Put, node: "n1", key: "k", value: "v1", insists: true}}}
 	c := candidate{
-		draft:  draft{rounds: 1, steps: []step{write, {fault: kill}, write}},
+		rounds: 1, steps: []step{write, {fault: kill}, write},
 		config: suite.Config{Cluster: "sim", Nodes: 4, W: 3},
 	}
 
@@ -180,7 +180,7 @@ func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 		var printed strings.Builder
 		o := Options{Budget: time.Hour, Progressf: func(f string, args ...any) { fmt.Fprintf(&printed, f, args...) }}
 		left := c.runs
-		all := []candidate{{draft: draft{key: "first"}}, {draft: draft{key: "second"}}}
+		all := []candidate{{key: "first"}, {key: "second"}}
 
 		best, err := o.chooseByTrials(all, func(candidate) (trial, error) {
 			f := map[byte]harness.Finding{

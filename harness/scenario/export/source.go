@@ -105,11 +105,12 @@ func (p *printer) omissionsComment() string {
 var word = regexp.MustCompile(`[[:alnum:]]+`)
 
 func testName(run string) string {
-	name := "Test"
+	var name strings.Builder
+	name.WriteString("Test")
 	for _, w := range word.FindAllString(run, -1) {
-		name += strings.ToUpper(w[:1]) + w[1:]
+		name.WriteString(strings.ToUpper(w[:1]) + w[1:])
 	}
-	return name
+	return name.String()
 }
 
 func (p *printer) printf(format string, args ...any) {

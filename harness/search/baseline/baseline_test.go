@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/target"
@@ -24,7 +23,7 @@ const shop = "name: shop\npromises: eventual\nport: 7\ncommand: [shop]\nclient: 
 var shopTest = testOf("cartwheel.yaml")
 
 func testOf(target string, settings ...string) engine.Test {
-	return engine.Test{Where: harness.Where{Target: target}, Settings: settings}
+	return engine.Test{Target: target, Settings: settings}
 }
 
 // describeOnly is [buildStore] without Docker. The image of a Dockerfile depends on the directory
@@ -46,8 +45,10 @@ func describeOnly(ctx context.Context, test engine.Test, _ func(string)) (s buil
 }
 
 func tryPrepare(t *testing.T, old string, test engine.Test) (*Build, error) {
-	p := preparation{Build: &Build{}, current: test, builder: describeOnly}
-	p.Note = func(string) {}
+	p := preparation{
+		Build: &Build{}, current: test, builder: describeOnly,
+		Note: func(string) {},
+	}
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil || exists(p.tempDir) {
 			t.Errorf("the checkout was not removed: %v", err)
@@ -261,7 +262,7 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 }
 
 func TestRunningNodesTakeOnlySettings(t *testing.T) {
-	test := engine.Test{Where: harness.Where{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}}
+	test := engine.Test{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
 	b, err := Prepare(t.Context(), "user=ann,password=opensesame", test, launch.Env{})
 	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
 		t.Errorf("got %+v, %v; want a name with a masked password, and no IDs", b, err)

@@ -70,7 +70,7 @@ func (p *preparation) useSettings(list string) error {
 func (p *preparation) validateBaselineTest() error {
 	check := func(t engine.Test) error {
 		return launch.Check(context.Background(),
-			launch.Job{Test: t, Env: launch.Env{Store: p.Store, ExternalNodes: p.ExternalNodes}})
+			launch.Job{Test: t, Store: p.Store, ExternalNodes: p.ExternalNodes})
 	}
 	if err := check(p.Apply(p.current)); err != nil && check(p.current) == nil {
 		return err

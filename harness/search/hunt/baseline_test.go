@@ -153,7 +153,7 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 }
 
 func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
-	lost := failure.Symptom{Checker: "earlier", Anomaly: harness.Anomaly{Kind: "lost-write"}}
+	lost := failure.Symptom{Checker: "earlier", Kind: "lost-write"}
 	s := &suspect{Sighting: newObservedAnomaly(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
 	c := baselineComparison{baseline: []runObservation{
 		{Checks: []string{anyCheck}},

@@ -129,8 +129,10 @@ func TestControlRunsAndReplaysGetNodesThatHadNoFault(t *testing.T) {
 
 func TestNarrowReplayGetsClusterForItsOwnFaults(t *testing.T) {
 	all := clusterPool{offer: testOffer(true), fixedClusterCount: 1}
-	r := round{Purpose: forComparison, IsNarrow: true}
-	r.Nemesis = "kill"
+	r := round{
+		Purpose: forComparison, IsNarrow: true,
+		Nemesis: "kill",
+	}
 
 	c, _ := all.acquire(r, new(historyObserver))
 	if !slices.Contains(c.Nemeses, "kill") || slices.Contains(c.Nemeses, "partition") {

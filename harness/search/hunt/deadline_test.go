@@ -70,9 +70,9 @@ func TestShortenedRunIsDroppedOnlyIfNothingIsSuspicious(t *testing.T) {
 		doubt.TooFewOperations: true, doubt.FaultNotInjected: true,
 		doubt.FaultNotVerified: false, doubt.StillConverging: false, doubt.NotServing: false, doubt.Other: false,
 	} {
-		a := attempt{Result: harness.Result{
+		a := attempt{
 			Verdict: harness.Unknown, AllDoubts: []harness.Doubt{{Kind: doubt.LoadEndedEarly}, {Kind: kind}},
-		}}
+		}
 		if got := a.saysNothing(); got != want {
 			t.Errorf("%s: got %t, want %t", kind, got, want)
 		}

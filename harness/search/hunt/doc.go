@@ -7,8 +7,8 @@
 //     together with the reason for running it (round.go).
 //  2. The round runs on a new cluster, or on the cluster of an earlier round (run.go, clusters.go).
 //     The budget ends its load (budget.go), and the deadline stops it (deadline.go).
-//  3. The run is evaluated (evaluate.go), and its entry is appended to the log (log.go). Only then are
-//     its failures printed, so a kill cannot lose them.
+//  3. The run is evaluated (evaluate.go), and its entry is appended to the log (log.go). Only then
+//     are its failures printed, so a kill cannot lose them.
 //
 // Everything else is derived from the entries: the result (package result), what the planner knows
 // ([planner.applyEntry]), and the state for the next night (state.go). To resume, a hunt reads its

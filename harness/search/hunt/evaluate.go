@@ -131,7 +131,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	f.Known = len(failures) > 0 && !slices.ContainsFunc(f.Failures, h.planner.isNewFailure)
 	if doubts := a.unknownReasons(); f.Known && len(doubts) > 0 && h.baseline == nil {
 		f.Failures = append(f.Failures, result.Group{
-			Kind:  result.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
+			End: string(harness.Unknown), What: "undecided beside a known failure",
 			First: a.example(), Problem: strings.Join(doubts, "; "),
 		})
 	}

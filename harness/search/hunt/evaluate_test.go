@@ -67,7 +67,7 @@ func TestGridShowsFailureThatOnlyAReplayHasFound(t *testing.T) {
 	for _, onBaseline := range []bool{false, true} {
 		kill := harness.FaultRecord{Fault: harness.Fault{ID: "f1", Kind: "kill"}}
 		kill.Evidence = harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
-		replay := round{Purpose: forComparison, OnBaseline: onBaseline, Test: engine.Test{Workload: "set+unique"}}
+		replay := round{Purpose: forComparison, OnBaseline: onBaseline, Workload: "set+unique"}
 
 		a := endedAttempt(replay, harness.Invalid, kill)
 		lost := harness.Anomaly{Kind: "lost-write", Near: []string{"f1"}}
@@ -170,12 +170,12 @@ func TestInterruptionLosesNoFailure(t *testing.T) {
 
 func TestKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
 	run := func(failed string, doubts ...string) *attempt {
-		return &attempt{Result: harness.Result{
+		return &attempt{
 			Verdict: harness.Invalid, Doubts: doubts, Findings: []harness.Finding{
 				{Checker: "own", Verdict: harness.Unknown, Summary: "idle"},
 				{Checker: failed, Verdict: harness.Invalid},
 			},
-		}}
+		}
 	}
 	if got := run("sanity", "f1").unknownReasons(); !slices.Equal(got, []string{"f1", "own: idle"}) {
 		t.Errorf("got %q, want \"f1\" and \"own: idle\"", got)

@@ -164,10 +164,10 @@ func (s *fakeStore) describe() *target.Store {
 	if s.leads != nil {
 		protocol = fakeLeaderProtocol{protocol, s}
 	}
-	return &target.Store{Store: thirdparty.Store{
+	return &target.Store{
 		Name: "fake", Model: harness.Linearizable, Protocol: protocol,
 		Settings: []thirdparty.Setting{{Name: "build", Values: []string{"new", "old", "broken", "read-only"}}},
-	}}
+	}
 }
 
 // hunt runs a hunt of the store, and returns its result and its output.

@@ -154,7 +154,7 @@ func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
 }
 
 func TestCrashesAreBlamedOnTheWorkloadWhoseRequestsFailedFirst(t *testing.T) {
-	seen := newHistoryObserver(round{Test: engine.Test{Workload: "set+ttl"}})
+	seen := newHistoryObserver(round{Workload: "set+ttl"})
 	for i, first := range []string{"ttl", "set", "ttl"} {
 		_, _ = fmt.Fprintf(seen, `{"kind":"ok","node":"n1","key":"set--a"}
 {"kind":"fail","node":"n1","key":"%s--a","error":"EOF"}

@@ -85,9 +85,10 @@ func (p *planner) recordLeads(e *logEntry, res harness.Result) {
 }
 
 func newLead(found harness.Lead, r round, res harness.Result) lead {
-	l := lead{Kind: found.Kind, Workload: r.Workload, Lead: result.Lead{
+	l := lead{
+		Kind: found.Kind, Workload: r.Workload,
 		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relativeRunPath(res.Dir),
-	}}
+	}
 
 	for _, f := range res.Faults {
 		if 0 < f.Evidence.Injected && f.Evidence.Began() <= found.At {

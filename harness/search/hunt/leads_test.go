@@ -50,7 +50,7 @@ func TestLeadGetsOneTrial(t *testing.T) {
 
 // withLeadsOf adds a run to the log, and returns its new leads.
 func (p *planner) withLeadsOf(res harness.Result) []result.Lead {
-	e := logEntry{Entry: result.Entry{Summary: new(result.RunSummary)}}
+	e := logEntry{Summary: new(result.RunSummary)}
 	e.Round.Workload = "register+delete"
 	p.recordLeads(&e, res)
 	p.applyEntry(e)

@@ -46,7 +46,7 @@ func (e *logEntry) failures() []result.Group {
 
 // openLog begins or continues the log of a part, and derives the hunt's progress from it.
 func (h *Hunt) openLog(lock *result.Lock, saved result.Part, earlier persistentState) (err error) {
-	h.log, err = result.OpenLog(lock, logEntry{Entry: result.Entry{Start: &saved}, Earlier: &earlier})
+	h.log, err = result.OpenLog(lock, logEntry{Start: &saved, Earlier: &earlier})
 	if err != nil {
 		return err
 	}

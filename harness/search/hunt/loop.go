@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"cartwheel/harness/runner"
-	"cartwheel/harness/search/hunt/result"
 )
 
 const (
@@ -39,7 +38,7 @@ func (h *Hunt) loop(ctx context.Context) error {
 
 	h.workers.Wait()
 	err := h.stopIdleClusters(ctx)
-	h.appendEntry(logEntry{Entry: result.Entry{End: interruption(ctx) == nil}})
+	h.appendEntry(logEntry{End: interruption(ctx) == nil})
 	return errors.Join(interruption(ctx), err, h.cleanUpErr)
 }
 

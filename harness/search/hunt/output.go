@@ -27,8 +27,8 @@ func (h *Hunt) announceViolation(a *attempt, p runner.Progress) {
 
 	setDefault(&a.failedAfter, h.elapsed())
 	g := result.GroupOf(failure.Failure{
-		Instance: failure.Instance{Symptom: symptom},
-		Name:     failure.Name(symptom.String(), failure.FaultKinds(a.Plan.Schedule)),
+		Symptom: symptom,
+		Name:    failure.Name(symptom.String(), failure.FaultKinds(a.Plan.Schedule)),
 	}, a.example())
 
 	e := logEntry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}

@@ -13,7 +13,6 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/search/hunt/result"
-	"cartwheel/harness/target"
 )
 
 func testOffer(own bool) launch.Offer {
@@ -35,9 +34,7 @@ func testOffer(own bool) launch.Offer {
 			{Kind: "membership", Names: []string{"join", "leave"}},
 			{Kind: "crash", Names: []string{"call", "function", "cleanup"}},
 		},
-		Variation: target.Variation{
-			ValueLimit: 1 << 20, Sizes: []int{3, 5}, Values: map[string][]string{"log": {"a", "b"}},
-		},
+		ValueLimit: 1 << 20, Sizes: []int{3, 5}, Values: map[string][]string{"log": {"a", "b"}},
 	}
 }
 
@@ -53,9 +50,11 @@ func newTestPlanner(o launch.Offer, user engine.Test, first uint64, earlier pers
 
 // recordValidRound notes that a round was valid, and took its load and some overhead.
 func (p *planner) recordValidRound(r round, overhead time.Duration) {
-	e := logEntry{Round: r, Took: r.Time + overhead}
-	e.Summary = &result.RunSummary{Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: r.Time}}}
-	e.Extra = !r.countsAsSeedRun()
+	e := logEntry{
+		Round: r, Took: r.Time + overhead,
+		Summary: &result.RunSummary{Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: r.Time}}},
+		Extra:   !r.countsAsSeedRun(),
+	}
 	p.applyEntry(e)
 	p.elapsed += e.Took
 	if r.countsAsSeedRun() {
@@ -137,7 +136,7 @@ func TestHuntBeginsWithTheValueThatEarlierHuntsHadLeast(t *testing.T) {
 // failedRun returns the entry of a run with one failure.
 func failedRun(name string) (e logEntry) {
 	e.Extra = true
-	e.Summary = &result.RunSummary{Failures: []result.Group{{Kind: result.Kind{Name: name, Checker: "c"}}}}
+	e.Summary = &result.RunSummary{Failures: []result.Group{{Name: name, Checker: "c"}}}
 	return e
 }
 
@@ -196,8 +195,10 @@ func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 }
 
 func TestFaultsWhoseTurnDidNotComeCountAsUntried(t *testing.T) {
-	r := round{Choices: map[string]int{"fault pause=one": 1, "fault kill=all": 1}}
-	r.Nemesis = "pause=one,kill=all"
+	r := round{
+		Choices: map[string]int{"fault pause=one": 1, "fault kill=all": 1},
+		Nemesis: "pause=one,kill=all",
+	}
 	got := choicesMade(r, harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "pause"}}}})
 	if !maps.Equal(got, map[string]int{"fault pause=one": 1}) {
 		t.Errorf("got %v, want only pause=one, once", got)

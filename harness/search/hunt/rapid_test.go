@@ -9,7 +9,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
-	"cartwheel/harness/search/hunt/result"
 	"cartwheel/nemesis"
 )
 
@@ -99,7 +98,7 @@ func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 		if !ok || r.MayHaveEffect(harness.DropsUnsynced) || !r.MayHaveEffect(harness.KillsNodes) {
 			t.Fatalf("got %q, want kills without power loss", r.Nemesis)
 		}
-		p.applyEntry(logEntry{Round: r, Entry: result.Entry{Extra: true}})
+		p.applyEntry(logEntry{Round: r, Extra: true})
 	}
 }
 

@@ -36,7 +36,7 @@ func endedAttempt(r round, v harness.Verdict, faults ...harness.FaultRecord) *at
 }
 
 func searchRoundWith(nemesis string) round {
-	return round{Purpose: forSearch, Test: engine.Test{Workload: "unique", Nemesis: nemesis}}
+	return round{Purpose: forSearch, Workload: "unique", Nemesis: nemesis}
 }
 
 // joinRecord returns a join that has completed, or has run out of time.
@@ -121,11 +121,9 @@ func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
 		_, err := launch.Run(t.Context(), launch.Job{
-			Test: engine.Test{Nemesis: "pause", Time: 20 * time.Second},
-			Env: launch.Env{
-				ExternalNodes: s, Store: s.describe(), Results: t.TempDir(), Series: new(launch.Series),
-				NoLoad: true,
-			},
+			Nemesis: "pause", Time: 20 * time.Second,
+			ExternalNodes: s, Store: s.describe(), Results: t.TempDir(), Series: new(launch.Series),
+			NoLoad: true,
 		})
 		if err != nil || s.pauses.Load() == 0 || len(s.values) > 0 {
 			t.Errorf("got %d pauses, the values %v, and %v; want some pauses, no values and no error",

@@ -90,7 +90,7 @@ func TestOldBugIsClearedOnceForAllWorkloads(t *testing.T) {
 		p, s := plannerWithSuspect("stale-read under kill in set", seen, "kill",
 			runObservation{Workloads: c.oldWorkloads, Sightings: []observedAnomaly{old}})
 		s.Replays[s.tests[0].id] = c.replays
-		p.applyEntry(logEntry{Entry: result.Entry{End: true}})
+		p.applyEntry(logEntry{End: true})
 
 		got, getsOvertime := p.comparison.groupFor(s).Comparison, p.comparison.deservesOvertime(s)
 		if got.Answer != c.want || getsOvertime != c.getsOvertime {
@@ -162,7 +162,7 @@ func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 		}
 	}
 
-	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
+	a := endedAttempt(round{Workload: "set"}, harness.Unknown)
 	a.endedAtHang.Store(true)
 	a.Findings = []harness.Finding{
 		{Checker: "set recency", Workload: "set", Verdict: harness.Valid},
@@ -282,7 +282,7 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 }
 
 func TestReplayCountsForItsDecidedChecks(t *testing.T) {
-	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
+	a := endedAttempt(round{Workload: "set"}, harness.Unknown)
 	a.Findings = []harness.Finding{
 		{Checker: "set recency", Workload: "set", Verdict: harness.Valid},
 		{Checker: "availability", Verdict: harness.Unknown},

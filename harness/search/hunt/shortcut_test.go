@@ -80,7 +80,7 @@ func TestMissedShortcutDoesNotLetAHuntPass(t *testing.T) {
 	p.applyEntry(logEntry{Round: s.tests[0].round, Observed: &runObservation{
 		Test: s.tests[0].id, IsShortcut: true, Checks: []string{anyCheck}, Kinds: []string{"kill"},
 	}})
-	p.applyEntry(logEntry{Entry: result.Entry{End: true}})
+	p.applyEntry(logEntry{End: true})
 
 	if got := p.comparison.groupFor(s).Comparison; got.Answer != result.Suspected {
 		t.Errorf("got %+v, want a suspected regression", got)

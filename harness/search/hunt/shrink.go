@@ -144,7 +144,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 	}
 
 	g.Samples = []result.Sample{{Example: g.First, Smallest: small}}
-	h.appendEntry(logEntry{Entry: result.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
+	h.appendEntry(logEntry{Shrunk: &g, Round: r, Took: time.Since(began)})
 	h.Progressf("  seed %d: %s", g.First.Seed, small.Shape)
 }
 

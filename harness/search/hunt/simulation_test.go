@@ -241,7 +241,7 @@ func (h *simulatedHunt) run() harness.Verdict {
 		h.running = nil
 		h.runTogether(rounds, limits)
 	}
-	h.applyEntry(logEntry{Entry: result.Entry{End: true}})
+	h.applyEntry(logEntry{End: true})
 
 	verdict := harness.Valid
 	for _, g := range h.comparison.groups() {

@@ -67,7 +67,7 @@ func TestStateKeepsTheSmallestRunOfAFailure(t *testing.T) {
 	mixed.Round.Workload, mixed.Round.Faults = "set+unique", make([]harness.Fault, 9)
 	shrunk.Round.Workload, shrunk.Round.Faults = "set", make([]harness.Fault, 1)
 	shrunk.Shrunk = &result.Group{
-		Kind: result.Kind{Name: "a"}, Samples: []result.Sample{{Smallest: result.Smallest{Shrunk: "runs/b"}}},
+		Name: "a", Samples: []result.Sample{{Shrunk: "runs/b"}},
 	}
 	for _, e := range []logEntry{mixed, shrunk, mixed} {
 		s.applyEntry(e, result.Plan{}, time.Now())

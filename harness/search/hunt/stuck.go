@@ -39,7 +39,7 @@ func firstStuckChange(res harness.Result) *stuckMembershipChange {
 // asLivenessAnomaly returns the change as the anomaly that the liveness checker would report.
 func (s stuckMembershipChange) asLivenessAnomaly() failure.Instance {
 	a := harness.Anomaly{Kind: property.StuckChange, Site: s.Change.Name}
-	return failure.Instance{Symptom: failure.Symptom{Anomaly: a}, Possible: []string{s.Fault.Kind}, Size: 1}
+	return failure.Instance{Anomaly: a, Possible: []string{s.Fault.Kind}, Size: 1}
 }
 
 // planStuckChangeControl calls for the control run if a run had a stuck change, and reports that.

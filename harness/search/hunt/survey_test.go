@@ -19,8 +19,8 @@ type pausableCluster struct {
 func TestSurveyOffersWhatTheTargetSupports(t *testing.T) {
 	nodes := fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
 	k := launch.Job{
-		Test: engine.Test{Where: harness.Where{Target: "redis"}, Nemesis: engine.AllNemeses},
-		Env:  launch.Env{ExternalNodes: pausableCluster{Cluster: nodes}},
+		Target: "redis", Nemesis: engine.AllNemeses,
+		ExternalNodes: pausableCluster{Cluster: nodes},
 	}
 	o, err := launch.Survey(t.Context(), k, []string{"all"})
 	if err != nil || len(o.Faults) != 1 || len(o.Skipped) != len(engine.FaultKinds())-1 {

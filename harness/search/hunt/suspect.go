@@ -85,8 +85,10 @@ func (s *suspect) needsSpontaneousCrash() bool {
 
 // knownName returns the name of the known failure that accepts the suspect, or "".
 func (s *suspect) knownName(known failure.Known) string {
-	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
-	in.Symptom = s.Group.Symptom()
+	in := failure.Instance{
+		Workload: s.Sighting.Workload, Possible: s.Sighting.Possible,
+		Symptom: s.Group.Symptom(),
+	}
 	return known.EntryOf(in.Among(known.Names()))
 }
 

@@ -40,7 +40,7 @@ func TestReplayedFaultWaitsForItsEvent(t *testing.T) {
 			store := s.describe()
 			store.Crashes.Events = map[string]string{"handoff": "from n3$"}
 			res, err := replay.RunCase(t.Context(), c.Encode(), replay.Options{
-				Env: launch.Env{Store: store, ExternalNodes: s},
+				Store: store, ExternalNodes: s,
 			})
 			if err != nil || res.Verdict != harness.Valid {
 				t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
@@ -68,8 +68,8 @@ func TestRotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
 		res, err := launch.Run(t.Context(), launch.Job{
-			Test: engine.Test{Nemesis: "partition=rotating", Rate: 10},
-			Env:  launch.Env{Store: s.describe(), ExternalNodes: slowHealCluster{s}},
+			Nemesis: "partition=rotating", Rate: 10,
+			Store: s.describe(), ExternalNodes: slowHealCluster{s},
 		})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
@@ -97,8 +97,8 @@ func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes
 			res, err := launch.Run(t.Context(), launch.Job{
-				Test: engine.Test{Nemesis: "kill=rotating", Workload: "delete"},
-				Env:  launch.Env{Store: s.describe(), ExternalNodes: slowRestartCluster{s}},
+				Nemesis: "kill=rotating", Workload: "delete",
+				Store: s.describe(), ExternalNodes: slowRestartCluster{s},
 			})
 			if err != nil || res.Verdict != want {
 				t.Fatalf("got %v, %q; want the verdict %s", err, res.Reasons, want)

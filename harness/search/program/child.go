@@ -92,11 +92,11 @@ func verdictFiles(results string) []string {
 
 // verdictFromExit interprets the error with which a child has ended.
 func verdictFromExit(err error) (harness.Verdict, error) {
-	var exit *exec.ExitError
+	exit, isExitError := errors.AsType[*exec.ExitError](err)
 	switch {
 	case err == nil:
 		return harness.Valid, nil
-	case !errors.As(err, &exit):
+	case !isExitError:
 	case exit.ExitCode() == ExitInvalid:
 		return harness.Invalid, nil
 	case exit.ExitCode() == ExitUnknown:

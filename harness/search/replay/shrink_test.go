@@ -64,7 +64,7 @@ func shrinkToFewOperations(t *testing.T, clusterKind string) (ShrinkResult, erro
 	defer cancel()
 	return Shrink(ctx, ShrinkOptions{
 		Path: runWithStaleReads(t, clusterKind), Budget: time.Hour, Flags: "--mutant M0",
-		Env: launch.Env{Results: t.TempDir()},
+		Results: t.TempDir(),
 		OnTry: func(p shrink.Progress) {
 			if p.Size.Keys == 1 && p.Size.Threads <= 2 && p.Size.Faults <= 1 && p.Size.Steps <= 4 {
 				cancel()
@@ -103,7 +103,7 @@ func checkShrinkAndReplay(t *testing.T, clusterKind string) {
 		}
 	}
 
-	again, err := Shrink(t.Context(), ShrinkOptions{Path: got.Result.Dir, Env: launch.Env{Results: t.TempDir()}})
+	again, err := Shrink(t.Context(), ShrinkOptions{Path: got.Result.Dir, Results: t.TempDir()})
 	if err != nil || again.Outcome.Case.Size() != size || again.Outcome.Tries != 1 ||
 		again.Result.Plan.Suite != "register-weak-shrunk" {
 		t.Fatalf("again: %v, %+v; want the same case after one try", err, again.Outcome)
@@ -127,8 +127,10 @@ func TestRealRunIsReproducedInSimulation(t *testing.T) {
 	dir := small.Result.Dir
 	rewriteStoredPlan(t, dir, func(p *harness.Plan) { p.Backend = "docker" })
 	var notes []string
-	env := launch.Env{Results: t.TempDir()}
-	env.Note = func(s string) { notes = append(notes, s) }
+	env := launch.Env{
+		Results: t.TempDir(),
+		Note:    func(s string) { notes = append(notes, s) },
+	}
 	got, err := Shrink(t.Context(), ShrinkOptions{Path: dir, Env: env})
 	if err != nil || got.Result.Plan.Backend != "sim" {
 		t.Fatalf("got %v, %+v; want a simulated run", err, got.Result.Plan)
@@ -144,7 +146,7 @@ func TestRealRunIsReproducedInSimulation(t *testing.T) {
 			harness.WriteOptions{W: 2, Strict: true}
 	})
 
-	_, err = Shrink(t.Context(), ShrinkOptions{Path: dir, Env: launch.Env{Results: t.TempDir()}})
+	_, err = Shrink(t.Context(), ShrinkOptions{Path: dir, Results: t.TempDir()})
 	if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "docker cluster") ||
 		!strings.Contains(err.Error(), "20 seeds") {
 		t.Errorf("got %v, want ErrNotShown after 20 seeds", err)
@@ -190,7 +192,7 @@ func TestShrinkBeginsWithPrefixOfLongRun(t *testing.T) {
 	}
 
 	// The search itself gets no time.
-	out, err := Shrink(t.Context(), ShrinkOptions{Path: res.Dir, Budget: 1, Env: launch.Env{Results: t.TempDir()}})
+	out, err := Shrink(t.Context(), ShrinkOptions{Path: res.Dir, Budget: 1, Results: t.TempDir()})
 	if got := out.Outcome.Case.Size(); err != nil || got.Time >= out.From.Time || got.Steps >= out.From.Steps {
 		t.Errorf("got %v, %v; want the first half of %v", got, err, out.From)
 	}

@@ -259,11 +259,11 @@ func Decode(data []byte) (c Case, err error) {
 	// pass for that reason alone.
 	d.DisallowUnknownFields()
 	err = d.Decode(&c)
-	var syntax *json.SyntaxError
+	syntax, isSyntaxError := errors.AsType[*json.SyntaxError](err)
 	switch {
 	case c.Format > caseFormatVersion:
 		err = fmt.Errorf("its format %d needs a newer cartwheel", c.Format)
-	case errors.As(err, &syntax):
+	case isSyntaxError:
 		err = fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), err)
 	case errors.Is(err, io.EOF):
 		err = errors.New("it is empty")

@@ -46,7 +46,7 @@ func lostIf(lost bool) string {
 }
 
 func caseUnder(kinds ...string) Case {
-	c := Case{Failure: failure.Name("lost", kinds), Run: Run{Test: engine.Test{Time: time.Second}}}
+	c := Case{Failure: failure.Name("lost", kinds), Test: engine.Test{Time: time.Second}}
 	c.Shown, c.Tries = 3, 3
 	for _, kind := range kinds {
 		c.Faults = append(c.Faults, harness.Fault{Kind: kind})

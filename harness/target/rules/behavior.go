@@ -90,7 +90,7 @@ func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 			t.limits.withheldResponse,
 		)
 
-		var b *bridge.ProtocolError
+		_, isProtocolError := errors.AsType[*bridge.ProtocolError](err)
 		switch {
 		case err == nil:
 			return violationf(
@@ -103,7 +103,7 @@ func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 				`say with "error" why it failed`,
 				"a cas was answered as a mismatch without a connection",
 			)
-		case errors.As(err, &b) && !errors.Is(err, context.DeadlineExceeded):
+		case isProtocolError && !errors.Is(err, context.DeadlineExceeded):
 			return err
 		}
 	}
@@ -119,7 +119,7 @@ func checkLostResponse(ctx context.Context, t *clientTester) error {
 			continue
 		}
 		err := t.checkUnansweredWrite(ctx, f, false)
-		if s := skipError(""); errors.As(err, &s) {
+		if _, ok := errors.AsType[skipError](err); ok {
 			cause = err
 			continue
 		} else if err != nil {
@@ -177,13 +177,13 @@ func (t *clientTester) checkUnansweredWrite(ctx context.Context, f string, mute 
 	}
 
 	const happened = "the store got a %s, its answer was lost, and the client answered %s"
-	var b *bridge.ProtocolError
+	_, isProtocolError := errors.AsType[*bridge.ProtocolError](err)
 	switch {
 	case err == nil:
 		return violationf("answer ok only if the store acknowledged it", happened, f, harness.OK)
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil
-	case errors.As(err, &b):
+	case isProtocolError:
 		return err
 	case harness.Definite(err), errors.Is(err, harness.ErrOtherValue):
 		return violationf(

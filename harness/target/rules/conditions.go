@@ -70,7 +70,7 @@ func (t *clientTester) expectConditionFailure(ctx context.Context, op harness.Op
 	}
 
 	_, err := t.awaitValues(ctx, op.Key, values...)
-	if errors.As(err, &wrongValuesError{}) {
+	if _, ok := errors.AsType[wrongValuesError](err); ok {
 		return t.excuseIfKnown("failed-visible", violationf("answer fail only if the write has no effect",
 			"%s was answered fail, but then %s", what, problemText(err)))
 	}

@@ -41,8 +41,8 @@ func (t *clientTester) tryOptionalFunction(ctx context.Context, op harness.Op) (
 		return got, err
 	}
 
-	var b *bridge.ProtocolError
-	if errors.As(err, &b) && b.Rule == bridge.RuleResponseFormat && errorkind.Of(err) != errorkind.UnexpectedResult {
+	b, ok := errors.AsType[*bridge.ProtocolError](err)
+	if ok && b.Rule == bridge.RuleResponseFormat && errorkind.Of(err) != errorkind.UnexpectedResult {
 		return got, err
 	}
 	if err == nil && got.Result != nil {
@@ -84,7 +84,7 @@ func (t *clientTester) expectValueOnSomeNode(ctx context.Context, op harness.Op,
 
 		got, err := t.expectSuccessWith(ctx, c, op) // only the first node must be up
 		_ = c.Close()                               // checkExit tests Close
-		if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) && b.Rule == bridge.RuleResponseFormat {
+		if b, ok := errors.AsType[*bridge.ProtocolError](err); ok && b.Rule == bridge.RuleResponseFormat {
 			return err
 		}
 

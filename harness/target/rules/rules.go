@@ -201,12 +201,12 @@ func (t *clientTester) missingFunctions(r rule) []string {
 
 // resultFromError converts the error of a check into a result.
 func resultFromError(r rule, err error) Result {
-	var broken *bridge.ProtocolError
-	var s skipError
+	broken, isProtocolError := errors.AsType[*bridge.ProtocolError](err)
+	s, isSkipError := errors.AsType[skipError](err)
 	switch {
-	case errors.As(err, &s):
+	case isSkipError:
 		return Result{Rule: r.name, Skipped: true, Problem: string(s)}
-	case errors.As(err, &broken):
+	case isProtocolError:
 		d, _ := errors.AsType[storeDeviation](err)
 		return Result{
 			Failure: d.knownFailureName,

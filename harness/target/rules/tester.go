@@ -98,7 +98,7 @@ func (t *clientTester) expectSuccess(ctx context.Context, op harness.Op) (harnes
 	}
 
 	got, err := t.expectSuccessWith(ctx, t.client, op)
-	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) && b.Rule != "" {
+	if b, ok := errors.AsType[*bridge.ProtocolError](err); ok && b.Rule != "" {
 		t.closeClient() // its restart must not count against the next operation
 	}
 	return got, err
@@ -117,8 +117,8 @@ const errorLengthMax = 500
 
 func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harness.Op) (harness.Reading, error) {
 	got, err := t.doWithTimeout(ctx, c, op, t.limits.answer)
-	var b *bridge.ProtocolError
-	if err == nil || errors.As(err, &b) || errors.Is(err, harness.ErrOtherValue) {
+	_, isProtocolError := errors.AsType[*bridge.ProtocolError](err)
+	if err == nil || isProtocolError || errors.Is(err, harness.ErrOtherValue) {
 		return got, err
 	}
 	kind := harness.Complete(op, err).Kind
@@ -146,7 +146,7 @@ func (w wrongValuesError) Unwrap() error { return w.error }
 
 // problemText returns what went wrong, without the remedy.
 func problemText(err error) string {
-	if b := (*bridge.ProtocolError)(nil); errors.As(err, &b) {
+	if b, ok := errors.AsType[*bridge.ProtocolError](err); ok {
 		return b.Problem
 	}
 	return err.Error()

@@ -40,7 +40,7 @@ func newTransactionCheck(write, want string) func(context.Context, *clientTester
 
 		op := harness.Op{F: txn.Txn, Key: t.prefix, Keys: []string{key}, Args: args}
 		answer, err := t.expectSuccess(ctx, op)
-		if e := (failedOpError{}); errors.As(err, &e) && e.definite {
+		if e, ok := errors.AsType[failedOpError](err); ok && e.definite {
 			return skipError(problemText(e))
 		} else if err != nil {
 			return err

@@ -231,8 +231,8 @@ func wrapWithExampleName(name string, err error) error {
 		return blamedError{wrapWithExampleName(name, blamed.error), blamed.cause}
 	}
 
-	var b *bridge.ProtocolError
-	if !errors.As(err, &b) {
+	b, ok := errors.AsType[*bridge.ProtocolError](err)
+	if !ok {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	more := *b
@@ -278,7 +278,7 @@ func (t *clientTester) putAndReadBack(
 			refused = append(refused, e.name)
 			continue
 		}
-		if errors.As(err, &wrongValuesError{}) {
+		if _, ok := errors.AsType[wrongValuesError](err); ok {
 			if t.isDescribed() && i > 0 { // the description has worked, and cartwheel does the escaping
 				err = blamedError{violationf("fix the store", "%s", problemText(err)), CauseStore}
 			}

@@ -39,8 +39,10 @@ func Request(inv harness.Op) harness.Op {
 
 func (b builder) requestRow(c calls.Call, i importance) row {
 	inv := Request(*c.Inv)
-	r := row{importance: i, isNodeRead: isNodeRead(c.Inv), Op: inv.Index, Start: inv.Time, What: story.Title(inv)}
-	r.Result = b.describeResult(inv, *c.Done)
+	r := row{
+		importance: i, isNodeRead: isNodeRead(c.Inv), Op: inv.Index, Start: inv.Time, What: story.Title(inv),
+		Result: b.describeResult(inv, *c.Done),
+	}
 	if r.isNodeRead {
 		r.changes = b.countAnswerChanges(c)
 	}

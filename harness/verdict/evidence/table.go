@@ -264,8 +264,10 @@ func (b builder) faultRows(faults []harness.FaultRecord) (rows []row) {
 			continue
 		}
 		start.Took = healed - began
-		end := row{importance: min(start.importance, supporting), Fault: f.Fault.ID, Start: healed}
-		end.What = describeHeal(f.Fault)
+		end := row{
+			importance: min(start.importance, supporting), Fault: f.Fault.ID, Start: healed,
+			What: describeHeal(f.Fault),
+		}
 		rows = append(rows, start, end)
 	}
 	return rows

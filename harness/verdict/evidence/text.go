@@ -78,12 +78,12 @@ func tableLines(a harness.Anomaly) (lines []string) {
 		lines = append(lines, plaintext.Truncate(caption+":", Width))
 	}
 	for _, cells := range rows {
-		var start string
+		var start strings.Builder
 		last := len(cells) - 1
 		for i, cell := range cells[:last] {
-			start += fmt.Sprintf("%-*s  ", widths[i], cell)
+			fmt.Fprintf(&start, "%-*s  ", widths[i], cell)
 		}
-		line := start + cutCell(cells[last], Width-utf8.RuneCountInString(start))
+		line := start.String() + cutCell(cells[last], Width-utf8.RuneCountInString(start.String()))
 		lines = append(lines, plaintext.Truncate(strings.TrimRight(line, " "), Width))
 	}
 	if n := a.Table.Omitted; n > 0 {

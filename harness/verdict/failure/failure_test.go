@@ -70,7 +70,7 @@ func TestSpacesInANameDoNotMatter(t *testing.T) {
 }
 
 func checkPasted(t *testing.T, site string) {
-	symptom := Symptom{Anomaly: harness.Anomaly{Kind: "crash", Site: site}}.String()
+	symptom := Symptom{Kind: "crash", Site: site}.String()
 	for _, kinds := range [][]string{nil, {"power", "kill"}} {
 		name := Name(symptom, kinds)
 		k, err := parseKnown([]byte(FormatKnownEntry(name)))

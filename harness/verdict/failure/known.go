@@ -170,12 +170,13 @@ func anyMentionsSymptom(names []string, symptom string) bool {
 
 // FormatKnownEntry returns the lines that add a failure to a list, with any further names.
 func FormatKnownEntry(name string, also ...string) string {
-	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
+	var text strings.Builder
+	fmt.Fprintf(&text, "- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
 	if len(also) > 0 {
-		text += "  also:  # the same anomaly elsewhere, or another anomaly of the same key\n"
+		text.WriteString("  also:  # the same anomaly elsewhere, or another anomaly of the same key\n")
 	}
 	for _, name := range also {
-		text += fmt.Sprintf("    - %q\n", name)
+		fmt.Fprintf(&text, "    - %q\n", name)
 	}
-	return text
+	return text.String()
 }

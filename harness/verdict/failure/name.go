@@ -93,7 +93,7 @@ func (s Symptom) Names() []string {
 	}
 
 	for _, site := range s.Aliases {
-		names = append(names, Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String())
+		names = append(names, Symptom{Kind: s.Kind, Site: site}.String())
 	}
 	return names
 }

@@ -384,9 +384,9 @@ func TestExampleThatBlamesSkewStandsOnlyForAClockFault(t *testing.T) {
 }
 
 func TestHasNameIgnoresGenericArgumentsOfRust(t *testing.T) {
-	crash := Symptom{Anomaly: harness.Anomaly{
+	crash := Symptom{
 		Kind: "crash", Site: "panic in kv::Store::get, called from kv::Wal::open",
-	}}
+	}
 	for name, want := range map[string]bool{
 		"crash (panic in kv::Store<T,U>::get, called from kv::io::<impl kv::Wal>::open)": true,
 		"crash (panic in kv::Store<T,U>::put, called from kv::Wal::open)":                false,

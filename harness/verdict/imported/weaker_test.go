@@ -125,11 +125,9 @@ func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.F
 	}
 
 	w, err := kv.New(k.workload, harness.Terms{
-		Model: harness.ConsistencyModel(model),
-		Abilities: harness.Abilities{
-			Can:      []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Append},
-			Contexts: k.model == "mvr",
-		},
+		Model:    harness.ConsistencyModel(model),
+		Can:      []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Append},
+		Contexts: k.model == "mvr",
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -280,13 +280,13 @@ func (g *globalFlags) withClient(f func(*client.Client) error) error {
 
 // exitCode returns the exit code for an error.
 func exitCode(err error) int {
-	var e *client.Error
+	e, isClientError := errors.AsType[*client.Error](err)
 	switch {
 	case err == nil:
 		return 0
 	case errors.Is(err, errUsage):
 		return 254
-	case errors.Is(err, errPartlyDone), errors.As(err, &e) && !e.Definite():
+	case errors.Is(err, errPartlyDone), isClientError && !e.Definite():
 		return 2
 	}
 	return 1
@@ -294,8 +294,8 @@ func exitCode(err error) int {
 
 // errorWithAdvice adds to an error what the user can do about it.
 func errorWithAdvice(err error) string {
-	var e *client.Error
-	isWrite := errors.As(err, &e) && (e.Op == "put" || e.Op == "delete")
+	e, ok := errors.AsType[*client.Error](err)
+	isWrite := ok && (e.Op == "put" || e.Op == "delete")
 	hint := ""
 	switch {
 	case errors.Is(err, errUsage):

@@ -132,6 +132,6 @@ func TestFullListenerEvictsOnlyTheIdlestConnection(t *testing.T) {
 }
 
 func isTimeout(err error) bool {
-	var t net.Error
-	return errors.As(err, &t) && t.Timeout()
+	t, ok := errors.AsType[net.Error](err)
+	return ok && t.Timeout()
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func dot(node, epoch uint64) version.Dot {
-	return version.Dot{Actor: version.Actor{Node: node, Epoch: epoch}, Counter: epoch}
+	return version.Dot{Node: node, Epoch: epoch, Counter: epoch}
 }
 
 func TestOnlyTheLatestEntriesOfANodeAreRemembered(t *testing.T) {

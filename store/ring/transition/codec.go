@@ -263,8 +263,8 @@ func (d *decoder) layout() *ring.Layout {
 	roles := make([]ring.Role, d.elementCount(ring.MembersMax))
 	for i := range roles {
 		roles[i] = ring.Role{
-			Member: store.Member{ID: store.NodeID(d.name()), Address: d.name()},
-			Zone:   d.name(), Capacity: d.capacity(),
+			ID: store.NodeID(d.name()), Address: d.name(),
+			Zone: d.name(), Capacity: d.capacity(),
 		}
 	}
 

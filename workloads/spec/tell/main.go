@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -73,11 +74,12 @@ func makeTarget(label string) string {
 
 // describeVariables returns the seed, and the other variables that are set.
 func describeVariables(defaultSeed int64) string {
-	text := "SEED=" + cmp.Or(os.Getenv("SEED"), fmt.Sprint(defaultSeed))
+	var text strings.Builder
+	text.WriteString("SEED=" + cmp.Or(os.Getenv("SEED"), fmt.Sprint(defaultSeed)))
 	for _, name := range []string{"N", "R", "W", "CLUSTER", "FOCUS", "TIME"} {
 		if value := os.Getenv(name); value != "" {
-			text += " " + name + "=" + plaintext.ShellWord(value)
+			text.WriteString(" " + name + "=" + plaintext.ShellWord(value))
 		}
 	}
-	return text
+	return text.String()
 }

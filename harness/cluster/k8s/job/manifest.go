@@ -61,8 +61,8 @@ func (o Options) podSpec() corev1.PodSpec {
 		// A service named cartwheel would set CARTWHEEL_* variables, which are read as flags.
 		EnableServiceLinks: new(false),
 		Volumes: []corev1.Volume{{
-			Name:         "scratch",
-			VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
+			Name:     "scratch",
+			EmptyDir: &corev1.EmptyDirVolumeSource{},
 		}},
 		Containers: []corev1.Container{{
 			Name: containerName, Image: o.Image.Name, ImagePullPolicy: o.Image.Pull, Command: command,

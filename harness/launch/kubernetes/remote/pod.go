@@ -51,10 +51,10 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, err
 	}
 
-	run := launch.Job{Env: launch.Env{
+	run := launch.Job{
 		Results: job.Results, Program: job.Program,
 		Pods: newClusterProxy(controller, job),
-	}}
+	}
 	err = errors.Join(json.Unmarshal(job.Test, &run.Test), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
 	for _, f := range job.Files {
 		err = errors.Join(err, f.write())

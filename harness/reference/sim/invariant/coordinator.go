@@ -29,8 +29,7 @@ func (ps *processState) checkCoordinatorReply(v *servedCall) {
 	}
 
 	ps.checkNoIdleWait(v)
-	var missed *store.QuorumError
-	if errors.As(v.err, &missed) && missed.Meta.Coordinator == ps.ID {
+	if missed, ok := errors.AsType[*store.QuorumError](v.err); ok && missed.Meta.Coordinator == ps.ID {
 		ps.checkQuorumFailureCause(v, missed.Meta)
 	}
 
@@ -93,8 +92,8 @@ func (ps *processState) checkNoIdleWait(v *servedCall) {
 		busy = max(busy, cmp.Or(c.ended, ps.now))
 	}
 	idle := ps.runTimeSince(busy)
-	var behind *store.SessionError
-	if errors.As(v.err, &behind) { // it may pause between rounds without making calls
+	behind, ok := errors.AsType[*store.SessionError](v.err)
+	if ok { // it may pause between rounds without making calls
 		idle -= time.Duration(behind.Meta.Rounds) * promptLatency / 2
 	}
 	if idle > promptLatency && (!r.isSessionRead || behind != nil) {

@@ -149,7 +149,7 @@ func (ps *processState) recordViolation(i invariant, format string, args ...any)
 	if was, seen := ps.firstViolations[i.kind]; !seen || was.at == ps.now && what < was.What {
 		ps.firstViolations[i.kind] = violation{
 			at: ps.now, clock: ps.Now,
-			Flaw: harness.Flaw{Kind: i.kind, Invariant: i.name, Key: string(keyAmong(args)), Count: 1, What: what},
+			Kind: i.kind, Invariant: i.name, Key: string(keyAmong(args)), Count: 1, What: what,
 		}
 	}
 }

@@ -118,7 +118,7 @@ func (f logLosingFS) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, 
 
 // unreachableFloor returns a session floor for key "k" with an event that no node has.
 func unreachableFloor() store.Context {
-	never := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
+	never := version.Dot{Node: 1, Epoch: 1, Counter: 1}
 	return version.Token{Vector: version.Vector{never}}.Encode("k")
 }
 

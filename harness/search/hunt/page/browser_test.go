@@ -12,7 +12,7 @@ import (
 
 func TestPageInABrowser(t *testing.T) {
 	dir := t.TempDir()
-	found := result.Group{Kind: result.Kind{What: browsertest.HostileText}, Count: 3, Problem: browsertest.HostileText}
+	found := result.Group{What: browsertest.HostileText, Count: 3, Problem: browsertest.HostileText}
 	err := WritePage(dir, result.Result{
 		Plan: result.Plan{Seeds: 10}, Verdict: harness.Invalid, Tally: result.Tally{Seeds: 10, Failures: 3},
 		Groups: []result.Group{found},

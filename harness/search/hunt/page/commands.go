@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
@@ -87,15 +88,16 @@ func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 		return ""
 	}
 
-	lines := "# To accept a failure until it is fixed, add its lines to " +
-		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n"
+	var lines strings.Builder
+	lines.WriteString("# To accept a failure until it is fixed, add its lines to " +
+		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n")
 	example := ""
 	for _, f := range failures {
 		names := knownFailureNamesFor(f.group)
 		for _, related := range f.Related {
 			names = append(names, knownFailureNamesFor(related.group)...)
 		}
-		lines += failure.FormatKnownEntry(names[0], names[1:]...)
+		lines.WriteString(failure.FormatKnownEntry(names[0], names[1:]...))
 		if s := failure.Parse(names[0]); example == "" && s.Workload != "" && len(s.Kinds) > 0 {
 			s.Kinds, s.AnyFault = nil, true
 			example = s.String()
@@ -103,9 +105,9 @@ func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 	}
 
 	if example != "" {
-		lines += fmt.Sprintf("# To accept other faults too, write a name such as %q.\n", example)
+		fmt.Fprintf(&lines, "# To accept other faults too, write a name such as %q.\n", example)
 	}
-	return lines
+	return lines.String()
 }
 
 // knownFailureNamesFor returns the narrowest names that accept a group: one for each of its

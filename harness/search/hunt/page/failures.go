@@ -231,7 +231,7 @@ func (p huntPage) UnseenFailures() (all []namedFailure) {
 	}
 	names := failure.Union(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(known)))
 	for _, name := range names {
-		before, _ := p.Plan.SeenBefore(result.Group{Kind: result.Kind{Name: name}})
+		before, _ := p.Plan.SeenBefore(result.Group{Name: name})
 		all = append(all, namedFailure{
 			Name: name, Status: "not seen" + story.With(" since ", before.Last), Reason: known[name],
 			Frequency: p.untriedFaultsNote(name),

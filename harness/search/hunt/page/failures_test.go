@@ -179,7 +179,7 @@ func TestPrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 
 func TestGreenHuntHidesNothing(t *testing.T) {
 	r := huntOf("abc", runsWithOldBugs()...)
-	r.Groups = append(r.Groups, result.Group{Kind: result.Kind{Name: "crash in f"}})
+	r.Groups = append(r.Groups, result.Group{Name: "crash in f"})
 	r.Plan.Earlier = map[string]result.Seen{}
 	for _, g := range r.Groups[1:] {
 		r.Plan.Earlier[g.Name] = result.Seen{Last: "2026-01-02"}
@@ -249,7 +249,7 @@ func TestFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 func TestVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
 	r := huntOf("")
 	r.Verdict = harness.Unknown
-	r.Groups = []result.Group{{Kind: result.Kind{End: "unknown"}, Problem: "the load ended; no key was read"}}
+	r.Groups = []result.Group{{End: "unknown", Problem: "the load ended; no key was read"}}
 	expectInOrder(t, r, "could not be checked: the load ended")
 	expectNowhere(t, r, "could not be checked: the load ended;")
 }
@@ -275,7 +275,7 @@ func TestUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 		}},
 		{"n1 did not start", "logs: out/runs/0/index.html", func(r *result.Result) {
 			r.Groups = []result.Group{{
-				Kind: result.Kind{End: "unknown"}, Problem: "UNKNOWN: n1 did not start",
+				End: "unknown", Problem: "UNKNOWN: n1 did not start",
 				First: result.Example{Run: "runs/0"},
 			}}
 		}},

@@ -14,13 +14,13 @@ import (
 func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	const text = "<script>"
 	seed := result.Example{Seed: 4711, Repeat: text}
-	sample := result.Sample{Example: seed, Smallest: result.Smallest{Shape: text, Size: text}}
+	sample := result.Sample{Example: seed, Shape: text, Size: text}
 	r := result.Result{
 		Plan: result.Plan{Seeds: 2e6, Parts: 2, Flags: []string{text}}, Build: text,
 		Verdict: harness.Invalid, Tally: result.Tally{Seeds: 1e6, Failures: 3},
 		Problems: []string{"missing part numbers: 1", text},
 		Groups: []result.Group{{
-			Kind:  result.Kind{End: text, Checker: text, What: text},
+			End: text, Checker: text, What: text,
 			Count: 3, First: seed, Problem: text, Samples: []result.Sample{sample},
 		}},
 	}
@@ -56,7 +56,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 
 	for _, name := range []string{"a under power", "a under kill"} {
 		r.Groups = append(r.Groups,
-			result.Group{Kind: result.Kind{Name: name}, Count: 1, First: result.Example{Run: "runs/1"}})
+			result.Group{Name: name, Count: 1, First: result.Example{Run: "runs/1"}})
 	}
 
 	var xml, summary strings.Builder
@@ -120,7 +120,7 @@ func TestHuntWithoutRunsOfTheSearchDoesNotCountOperations(t *testing.T) {
 func TestNewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
 	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
 		p := huntPage{result.Result{Plan: result.Plan{Image: "a", EarlierImage: earlier}}}
-		got := strings.Join(p.newNamedFailure(result.Group{Kind: result.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
+		got := strings.Join(p.newNamedFailure(result.Group{Name: "crash in f", Count: 1}).Notes, "")
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("after %q: got %q, want %q", earlier, got, want)
 		}
@@ -136,7 +136,7 @@ func TestKnownFailureSaysIfItHadNoControl(t *testing.T) {
 			Tally: result.Tally{Seeds: seeds, Tried: map[string]result.Row{"fault kill": {Runs: 1}}},
 		}}
 		if got := p.newNamedFailure(
-			result.Group{Kind: result.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
+			result.Group{Name: "a under kill", Count: 1}).Notes; len(got) != notes {
 			t.Errorf("after %d runs: got %q; want %d notes", seeds, got, notes)
 		}
 	}

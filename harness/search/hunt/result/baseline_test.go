@@ -34,7 +34,7 @@ func TestMergedPartsShowTheRunOfTheMostUrgentAnswer(t *testing.T) {
 		var r Result
 		for _, answer := range []Answer{InBaseline, urgent, InBaseline} {
 			r.addPart(Part{Groups: []Group{{
-				Kind: Kind{Name: "a under kill"}, Count: 1, Comparison: Comparison{Answer: answer},
+				Name: "a under kill", Count: 1, Comparison: Comparison{Answer: answer},
 				First: Example{Run: string(answer)}, Caveat: string(answer),
 			}}})
 		}

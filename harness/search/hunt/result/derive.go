@@ -110,7 +110,7 @@ func (p *Part) applyRun(e Entry, f RunSummary) {
 
 	if f.Verdict == harness.Unknown && names == nil && (!e.Extra || e.Provisional) && !f.LacksCoverage {
 		mergeIntoGroups(&p.Groups, Group{
-			Kind:    Kind{End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n"))},
+			End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n")),
 			Count:   1,
 			First:   Example{e.Seed, f.Repeat, f.Run},
 			After:   f.After,

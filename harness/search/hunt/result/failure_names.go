@@ -14,10 +14,8 @@ import (
 // the run is added to its part.
 func GroupOf(f failure.Failure, first Example) Group {
 	g := Group{
-		Kind: Kind{
-			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
-			Name: f.Name,
-		},
+		End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
+		Name:              f.Name,
 		First:             first,
 		Problem:           strings.Join(evidence.Explain(f.Anomaly), "\n"),
 		Caveat:            f.Caveat(),
@@ -52,7 +50,7 @@ func (g Group) IsConsequenceOf(other Group) bool {
 // Symptom returns the symptom of the group's first run. For a known failure it may differ from the
 // symptom in the group's name, because an entry can have several names.
 func (g Group) Symptom() failure.Symptom {
-	return failure.Symptom{Anomaly: harness.Anomaly{Kind: g.What, Site: g.Site, Aliases: g.Aliases}}
+	return failure.Symptom{Kind: g.What, Site: g.Site, Aliases: g.Aliases}
 }
 
 // EarlierNames returns the names that earlier hunts may have given a failure, beginning with the

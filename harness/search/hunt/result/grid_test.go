@@ -69,7 +69,7 @@ func TestJoinedGroupsKeepARegressionAndTheFirstExample(t *testing.T) {
 	var groups []Group
 	for i, answer := range []Answer{Undecided, Regression, InBaseline} {
 		mergeIntoGroups(&groups, Group{
-			Kind: Kind{Name: "a under kill"}, Count: i, First: Example{Seed: uint64(i)},
+			Name: "a under kill", Count: i, First: Example{Seed: uint64(i)},
 			Comparison: Comparison{Answer: answer},
 		})
 	}

@@ -13,7 +13,7 @@ func TestRunCountsUnderEachFailureAndOnlyNewOnesFail(t *testing.T) {
 	add := func(end seeds.Outcome, f RunSummary, want harness.Verdict, names ...string) {
 		t.Helper()
 		for _, name := range names {
-			f.Failures = append(f.Failures, Group{Kind: Kind{Name: name, Checker: string(want)}})
+			f.Failures = append(f.Failures, Group{Name: name, Checker: string(want)})
 		}
 		end.Report.Data, _ = json.Marshal(f)
 		p.Add(end, func(uint64) string { return "" })

@@ -32,7 +32,7 @@ func writeLog(t *testing.T, dir string, names ...string) {
 	}()
 
 	for _, name := range names {
-		f := &RunSummary{Failures: []Group{{Kind: Kind{Name: name}}}}
+		f := &RunSummary{Failures: []Group{{Name: name}}}
 		if err := l.Append(Entry{After: l.Part.Took + 1, Seed: l.Part.nextSeed(), Summary: f}); err != nil {
 			t.Fatal(err)
 		}

@@ -191,7 +191,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 func TestShrinkingRenamesAFailure(t *testing.T) {
 	names := []string{"lost under pause", "lost under kill"}
 	o := testOptions(0, func(seed uint64) seeds.Outcome {
-		g := Group{Kind: Kind{Name: names[seed]}, First: Example{Seed: seed}}
+		g := Group{Name: names[seed], First: Example{Seed: seed}}
 		return outcomeWithReport(seed, seeds.Failed, RunSummary{Verdict: harness.Invalid, Failures: []Group{g}})
 	})
 	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
@@ -209,7 +209,7 @@ func TestOfOneRunTheNewFailureIsShrunk(t *testing.T) {
 		Shrink: 1, Known: map[string]string{"old": "a reason"},
 		Earlier: map[string]Seen{"old": {Shrinks: 2}},
 	}}
-	p.countRunInGroups([]Group{{Kind: Kind{Name: "old"}}, {Kind: Kind{Name: "new"}}}, 0)
+	p.countRunInGroups([]Group{{Name: "old"}, {Name: "new"}}, 0)
 	if len(p.Groups[0].Samples) != 0 || len(p.Groups[1].Samples) != 1 {
 		t.Errorf("got %+v, want a sample only in the second group", p.Groups)
 	}

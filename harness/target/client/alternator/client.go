@@ -140,8 +140,8 @@ func (c *client) call(ctx context.Context, action string, r request, answer any)
 		},
 	}, answer)
 
-	var refused *httpjson.StatusError
-	if !errors.As(err, &refused) || refused.Status != http.StatusBadRequest {
+	refused, ok := errors.AsType[*httpjson.StatusError](err)
+	if !ok || refused.Status != http.StatusBadRequest {
 		return err
 	}
 

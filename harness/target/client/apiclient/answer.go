@@ -52,12 +52,13 @@ func (a *answer) hasGeneralStatus() bool { return a.status == "200" || a.status 
 func (a *answer) String() string { return a.quote(quotedBytesMax) }
 
 func (a *answer) quote(bytesMax int) string {
-	text := "status " + a.status
+	var text strings.Builder
+	text.WriteString("status " + a.status)
 	for _, name := range a.outcomeHeaders() {
-		text += " (" + name + ": " + a.header.Get(name) + ")"
+		text.WriteString(" (" + name + ": " + a.header.Get(name) + ")")
 	}
 	body := strings.TrimPrefix(a.body, a.status+" ") // an error of Redis begins with its status
-	return shorten(text+" "+body, bytesMax)
+	return shorten(text.String()+" "+body, bytesMax)
 }
 
 var outcomeHeaderPattern = regexp.MustCompile(`(?i)error|warning|fail|retry-after|(status|result)$`)

@@ -83,7 +83,7 @@ func (c *connection) serve(conn net.Conn) {
 		}
 
 		op, answer, err := c.handleFrame(op, &request)
-		if code := Code(0); errors.As(err, &code) {
+		if code, ok := errors.AsType[Code](err); ok {
 			op, answer = opError, errorBody(code, err.Error())
 		} else if err != nil {
 			return

@@ -57,8 +57,7 @@ func (c *client) write(ctx context.Context, statement string, values ...any) err
 
 	// The coordinator counts the live replicas before it sends a plain write to any of them
 	// (performWrite in service/StorageProxy.java of Cassandra).
-	var unavailable *gocql.RequestErrUnavailable
-	if errors.As(err, &unavailable) && c.column != counterColumn {
+	if _, ok := errors.AsType[*gocql.RequestErrUnavailable](err); ok && c.column != counterColumn {
 		return harness.NotDone(err)
 	}
 	return err
@@ -93,8 +92,8 @@ func (c *client) withSession(ctx context.Context, do func(*gocql.Session) error)
 		return nil
 	}
 
-	var answer gocql.RequestError
-	if !errors.As(err, &answer) {
+	answer, ok := errors.AsType[gocql.RequestError](err)
+	if !ok {
 		if errors.Is(err, gocql.ErrNoConnections) {
 			err = harness.NotDone(err)
 		}

@@ -214,7 +214,7 @@ type request struct {
 // get reads a key through a node, with read repair.
 func (s *Store) get(ctx context.Context, via harness.NodeID, d request) (object, error) {
 	o, err := s.read(via, d)
-	if l := (quorumError{}); errors.As(err, &l) && l.unmetQuorum == "" {
+	if l, ok := errors.AsType[quorumError](err); ok && l.unmetQuorum == "" {
 		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err
@@ -263,7 +263,7 @@ func (s *Store) read(via harness.NodeID, d request) (object, error) {
 // put writes a value through a node, and returns the resulting object.
 func (s *Store) put(ctx context.Context, via harness.NodeID, d request, v sibling, vv versionVector) (object, error) {
 	o, err := s.write(via, d, v, vv)
-	if l := (quorumError{}); errors.As(err, &l) && l.unmetQuorum == "" {
+	if l, ok := errors.AsType[quorumError](err); ok && l.unmetQuorum == "" {
 		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err

@@ -265,7 +265,7 @@ func (c *client) call(ctx context.Context, what string, request any) (a response
 	}
 
 	response, err := c.http.Do(r)
-	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Op == "dial" {
+	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return a, harness.NotDone(err)
 	} else if err != nil {
 		return a, err

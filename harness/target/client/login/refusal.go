@@ -95,7 +95,7 @@ func (l Login) Diagnose(ctx context.Context, address string, err error) error {
 	if probeErr == nil {
 		_ = conn.Close()
 	}
-	if errors.As(probeErr, new(*tls.CertificateVerificationError)) {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](probeErr); ok {
 		return MarkRefused(fmt.Errorf("%w; the node expects TLS: set ca-file, or tls=on", err))
 	}
 	return err

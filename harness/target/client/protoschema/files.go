@@ -41,7 +41,7 @@ func importerNear(paths []string) importer {
 		for _, path := range paths {
 			for ; path != filepath.Dir(path); path = filepath.Dir(path) {
 				file, err := parseFile(filepath.Join(filepath.Dir(path), name), name)
-				if !errors.As(err, new(*fs.PathError)) {
+				if _, ok := errors.AsType[*fs.PathError](err); !ok {
 					return file, err
 				}
 			}

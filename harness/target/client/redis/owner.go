@@ -17,8 +17,8 @@ import (
 
 // parseMovedError returns the slot and the host of a redirection: "MOVED SLOT HOST:PORT".
 func parseMovedError(err error) (slot int, host string, moved bool) {
-	var refused redis.Error
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[redis.Error](err)
+	if !ok {
 		return 0, "", false
 	}
 	words := strings.Fields(refused.Error())

@@ -67,11 +67,11 @@ func (c *client) call(ctx context.Context, root, key string, r httpjson.Request,
 func (c *client) read(ctx context.Context, root, key string) (r harness.Reading, err error) {
 	var value string
 	err = c.call(ctx, root, key, httpjson.Request{Method: http.MethodGet, Header: c.readHeaders}, &value)
-	var e *httpjson.StatusError
+	e, isStatusError := errors.AsType[*httpjson.StatusError](err)
 	switch {
 	case err == nil:
 		r.Siblings = []harness.Sibling{{Value: value}}
-	case c.containerExists && errors.As(err, &e) && e.Status == http.StatusNotFound:
+	case c.containerExists && isStatusError && e.Status == http.StatusNotFound:
 		err = nil
 	}
 	return r, err

@@ -47,7 +47,7 @@ var authErrorPattern = regexp.MustCompile(`is denied for user|User '.*' is not f
 
 // markAuthError marks the errors that refuse a login.
 func markAuthError(err error) error {
-	if errors.As(err, new(tarantool.ServerError)) && authErrorPattern.MatchString(err.Error()) {
+	if _, ok := errors.AsType[tarantool.ServerError](err); ok && authErrorPattern.MatchString(err.Error()) {
 		return login.MarkRefused(err)
 	}
 	return err

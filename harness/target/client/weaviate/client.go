@@ -85,8 +85,8 @@ func (c *client) call(ctx context.Context, r httpjson.Request, answer any) error
 
 // isNotFound reports whether an error says that there is no such object.
 func (c *client) isNotFound(err error) bool {
-	var e *httpjson.StatusError
-	return c.classExists && errors.As(err, &e) && e.Status == http.StatusNotFound
+	e, ok := errors.AsType[*httpjson.StatusError](err)
+	return c.classExists && ok && e.Status == http.StatusNotFound
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
