@@ -39,16 +39,7 @@ func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fau
 			from, to = p.Stop-room, p.Stop
 		}
 
-		for i := range plan {
-			f := &plan[i]
-			switch {
-			case !stopsNodes(*f) && f.Kind != DiskKind || f.Stop <= from || to <= f.Start:
-			case f.Start < from:
-				f.Stop = from
-			default:
-				f.Start = to
-			}
-		}
+		trimFaultsFromInterval(plan, from, to, stopsNodesOrDisks)
 	}
 	return dropTooShort(plan, faults)
 }
@@ -74,9 +65,9 @@ func clearFaultsAfterChanges(faults []harness.Fault) []harness.Fault {
 		if m.Kind != MembershipKind {
 			continue
 		}
-		trimFaultsFromInterval(plan, m.Stop, m.Stop+quietTimeAfterChange)
+		trimFaultsFromInterval(plan, m.Stop, m.Stop+quietTimeAfterChange, separatesNodes)
 		if isPartOfTour(m) {
-			trimFaultsFromInterval(plan, m.Start-quietTimeAfterChange, m.Start-partitionLeadTime)
+			trimFaultsFromInterval(plan, m.Start-quietTimeAfterChange, m.Start-partitionLeadTime, separatesNodes)
 		}
 	}
 	return dropReplacedNodePartitions(dropTooShort(plan, faults))
@@ -88,19 +79,23 @@ func clearFaultsAfterDisasters(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, f := range faults {
 		if f.Kind == DiskKind && f.Name == harness.DiskDisaster {
-			trimFaultsFromInterval(plan, f.Stop-killAvoidanceMargin, f.Stop+2*runTimeOnOldDisk)
+			trimFaultsFromInterval(plan, f.Stop-killAvoidanceMargin, f.Stop+2*runTimeOnOldDisk, separatesNodes)
 		}
 	}
 	return dropTooShort(plan, faults)
 }
 
-// trimFaultsFromInterval shortens partitions, pauses and kills so that none is active between from
-// and to.
-func trimFaultsFromInterval(plan []harness.Fault, from, to time.Duration) {
+func separatesNodes(f harness.Fault) bool { return stopsNodes(f) || f.Kind == PartitionKind }
+
+func stopsNodesOrDisks(f harness.Fault) bool { return stopsNodes(f) || f.Kind == DiskKind }
+
+// trimFaultsFromInterval shortens the faults that conflict, so that none is active between from and
+// to.
+func trimFaultsFromInterval(plan []harness.Fault, from, to time.Duration, conflicts func(harness.Fault) bool) {
 	for i := range plan {
 		f := &plan[i]
 		switch {
-		case f.Kind != PartitionKind && !stopsNodes(*f) || f.Stop <= from || to <= f.Start:
+		case !conflicts(*f) || f.Stop <= from || to <= f.Start:
 		case f.Start < from:
 			f.Stop = from
 		default:
