@@ -190,7 +190,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 
 	described := thirdparty.Store{Name: "gossip", Protocol: thirdparty.NewDriverProtocol(terms.Abilities,
 		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-			return ringClient{g, h.Node}, nil
+			return directClient{store: g, node: h.Node}, nil
 		})}
 
 	synctest.Test(t, func(t *testing.T) {

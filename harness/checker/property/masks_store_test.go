@@ -276,30 +276,3 @@ func (r *ringStore) scan(p harness.Page) *harness.Listing {
 	}
 	return page
 }
-
-type ringClient struct {
-	store interface {
-		do(harness.NodeID, harness.Op) (harness.Reading, error)
-	}
-	node harness.NodeID
-}
-
-func (c ringClient) Do(_ context.Context, op harness.Op) (harness.Reading, error) {
-	return c.store.do(c.node, op)
-}
-
-func (c ringClient) Get(_ context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
-	return c.store.do(c.node, harness.Op{F: harness.Get, Key: key})
-}
-
-func (c ringClient) Put(
-	_ context.Context, key, value string, _ []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return c.store.do(c.node, harness.Op{F: harness.Put, Key: key, Value: value})
-}
-
-func (c ringClient) Delete(_ context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
-	return c.store.do(c.node, harness.Op{F: harness.Delete, Key: key})
-}
-
-func (ringClient) Close() error { return nil }

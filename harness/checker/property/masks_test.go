@@ -161,7 +161,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 
 	described := thirdparty.Store{Name: "ring", Protocol: thirdparty.NewDriverProtocol(w.Terms.Abilities,
 		func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-			return ringClient{store, h.Node}, nil
+			return directClient{store: store, node: h.Node}, nil
 		})}
 
 	load := 6 * s
