@@ -46,6 +46,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 		Client:   "./client db://me:s3cret-url@host --token s3cret-flag",
 		Settings: "auth=digest,password=s3cret-set",
 		Time:     time.Second, Rate: 50, Results: filepath.Join(dir, "results"),
+		Pace: harness.TimeLimits{Startup: 10 * time.Second}, // the run waits that long for a first write
 	}
 	res, err := run(t.Context(), k, launch.Env{})
 	if err != nil || strings.Contains(fmt.Sprint(res), "s3cret") {

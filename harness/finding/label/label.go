@@ -15,7 +15,7 @@ import (
 const ConfidenceRunsMin = 10
 
 // Checker returns the display name of a checker, given its [OwnChecker] name.
-func Checker(name string) string { return cmp.Or(strings.TrimPrefix(checkerNames[name], "the "), name) }
+func Checker(name string) string { return cmp.Or(strings.TrimPrefix(CheckerNames[name], "the "), name) }
 
 // OwnChecker returns the name that a finding's checker has if its workload runs alone.
 func OwnChecker(f harness.Finding) string { return strings.TrimPrefix(f.Checker, f.Workload+" ") }
@@ -23,7 +23,7 @@ func OwnChecker(f harness.Finding) string { return strings.TrimPrefix(f.Checker,
 // Finding returns the display name of a finding's checker: "durability", or in a run of several
 // workloads "durability in cart".
 func Finding(f harness.Finding) string {
-	if name := OwnChecker(f); f.Workload != "" && checkerNames[name] != "" {
+	if name := OwnChecker(f); f.Workload != "" && CheckerNames[name] != "" {
 		return Checker(name) + " in " + f.Workload
 	}
 	return Checker(f.Checker)
@@ -31,7 +31,7 @@ func Finding(f harness.Finding) string {
 
 // CheckerGuarantee returns what a store violates if a finding's checker finds an anomaly.
 func CheckerGuarantee(f harness.Finding) string {
-	name, _, _ := strings.Cut(checkerNames[OwnChecker(f)], " (")
+	name, _, _ := strings.Cut(CheckerNames[OwnChecker(f)], " (")
 	return cmp.Or(name, f.Checker)
 }
 

@@ -1,9 +1,9 @@
 package label
 
-// checkerNames names each checker after the guarantee that it checks, so that a store can be said
+// CheckerNames names each checker after the guarantee that it checks, so that a store can be said
 // to violate it. A remark in parentheses tells checkers of the same guarantee apart. Claims and
 // the failures of the kind undecided-check are stored under these names, which must therefore stay.
-var checkerNames = map[string]string{
+var CheckerNames = map[string]string{
 	"audits":            "internal invariants",
 	"availability":      "availability",
 	"atomic-conditions": "the atomicity of conditional writes",

@@ -1,6 +1,10 @@
-package legacy
+package legacy_test
 
-import "testing"
+import (
+	"testing"
+
+	"cartwheel/harness/history/legacy"
+)
 
 func TestNemesisRenamesOnlyDiskFaults(t *testing.T) {
 	for stored, want := range map[string]string{
@@ -10,7 +14,7 @@ func TestNemesisRenamesOnlyDiskFaults(t *testing.T) {
 		"kill=one, disk=slow+empty+old": "kill=one,disk=slow+wipe+rollback",
 		"./old,operator=empty":          "./old,operator=empty",
 	} {
-		if got := Nemesis(stored); got != want {
+		if got := legacy.Nemesis(stored); got != want {
 			t.Errorf("%q: got %q, want %q", stored, got, want)
 		}
 	}

@@ -1,8 +1,10 @@
-package legacy
+package legacy_test
 
 import (
 	"fmt"
 	"testing"
+
+	"cartwheel/harness/history/legacy"
 )
 
 func TestDecodeResultFindsOnlyTheWorkloadsOfAMixedRun(t *testing.T) {
@@ -14,14 +16,14 @@ func TestDecodeResultFindsOnlyTheWorkloadsOfAMixedRun(t *testing.T) {
 		{"monotonic", "monotonic counter", ""},
 	} {
 		data := fmt.Appendf(nil, `{"plan":{"workload":%q},"findings":[{"checker":%q}]}`, c.run, c.checker)
-		if res, err := DecodeResult(data); err != nil || res.Findings[0].Workload != c.want {
+		if res, err := legacy.DecodeResult(data); err != nil || res.Findings[0].Workload != c.want {
 			t.Errorf("%s: got %+v, %v; want the workload %q", data, res.Findings, err, c.want)
 		}
 	}
 }
 
 func TestDecodeResultFindsCausesHeldNodesAndWorkloadsOfEvents(t *testing.T) {
-	res, err := DecodeResult([]byte(`{"plan": {"workload": "set+ttl"},
+	res, err := legacy.DecodeResult([]byte(`{"plan": {"workload": "set+ttl"},
 		"findings": [{"anomalies": [{"story": ["Lost.", "Probable cause: clock skew. It was ahead."]}, {}]}],
 		"faults": [{"evidence": {"reached": {"call": "write", "file": "wal"}, "probes": [
 			{"what": "n1 was held before writing wal"}, {"what": "n2 was held before writing log"}]}}],

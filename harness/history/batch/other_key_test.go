@@ -1,4 +1,4 @@
-package cause_test
+package batch_test
 
 import (
 	"strings"

@@ -1,4 +1,4 @@
-package replica_test
+package property_test
 
 import (
 	"strings"

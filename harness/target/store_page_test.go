@@ -1,4 +1,4 @@
-package report_test
+package target_test
 
 import (
 	"errors"

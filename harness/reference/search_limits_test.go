@@ -1,4 +1,4 @@
-package register_test
+package reference
 
 import (
 	"fmt"
@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/reference"
 	"cartwheel/workloads/kv"
 )
 
@@ -27,12 +26,12 @@ func innermost(c harness.Checker) harness.Checker {
 
 // A wrapper that is not an optional.Wrapper would keep --memory from its checker in silence.
 func TestLimitsReachTheSearchesOfAllWorkloads(t *testing.T) {
-	combined, err := reference.Workload("cart+register")
+	combined, err := Workload("cart+register")
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	all := append(reference.Workloads(), combined)
+	all := append(Workloads(), combined)
 	terms := harness.Terms{
 		Model: harness.Linearizable,
 		Can:   slices.Concat(harness.Functions(), harness.Optional.Functions()),
