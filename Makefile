@@ -26,8 +26,8 @@ changes = $(if $(shell git status --porcelain 2>/dev/null), with changes)
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
-# SHORT=1 leaves the slowest cases out of mutants and of the tests named docker, end-to-end, install
-# and race, and the vet for macOS out of lint.
+# SHORT=1 leaves the slowest cases out of mutants and of the tests named docker, end-to-end, install,
+# slow and race, and the vet for macOS out of lint.
 docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
 	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
@@ -100,8 +100,12 @@ test/changed: go ## run the quick tests of the packages that differ from BASE (d
 test/sim: go ## run all workloads and faults in simulation, and hunts of fake stores
 	@$(scripts)/test.sh sim
 
+.PHONY: test/slow
+test/slow: go ## run the slow tests: commands, compatibility, and the checkers' matrices of defects
+	@$(scripts)/test.sh slow
+
 .PHONY: test/race
-test/race: go ## run the slow tests, and test concurrent code with the race detector
+test/race: go ## test concurrent code with the race detector
 	@$(scripts)/test.sh race $(RACE)
 
 .PHONY: test/replay
@@ -241,7 +245,7 @@ bench: $(call named_rule,bench) ## run the benchmark NAME, such as store, check 
 .PHONY: bench/harness
 bench/harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
 	CARTWHEEL_DOCKER=1 go test -count=1 -run '^$$' -bench . -benchtime 3x ./harness/cluster/docker
-	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
+	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(ROUNDS)
 
 .PHONY: bench/sim
 bench/sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS
@@ -250,7 +254,7 @@ bench/sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench/release
 bench/release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(ROUNDS)
 
 .PHONY: bench/hunt
 bench/hunt: build ## measure how much faster two workers search SEEDS seeds than one
@@ -295,7 +299,7 @@ bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench
 
 .PHONY: bench/check
 bench/check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),36a2983) $(or $(ROUNDS),1) long
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=causal $(bench_check)

@@ -65,7 +65,7 @@ func (w *recordingT) Errorf(format string, args ...any) {
 
 func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
+		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
 	}
 	for _, broken := range []bool{false, true} {
 		w, store := &recordingT{T: t}, &forgetful{values: map[string]string{}, broken: broken}
@@ -92,7 +92,7 @@ func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
 // The example is built like a user's module: outside the tree, with a replace directive.
 func TestTheExampleModuleTestsItsStore(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
+		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
 	}
 	root, err := os.Getwd()
 	if err != nil {

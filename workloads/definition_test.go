@@ -147,7 +147,7 @@ func expect(t *testing.T, res harness.Result, want harness.Verdict, says string)
 	}
 }
 
-func TestWorkloadsWithCustomFunctions(t *testing.T) {
+func TestWorkloadsWithCustomFunctions_Slow(t *testing.T) {
 	relay := bridgetest.Build(t, "../harness/checker/property/testdata/relay/main.go")
 	t.Run("a correct bank", func(t *testing.T) {
 		store := new(fakeStore)

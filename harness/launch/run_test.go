@@ -1,5 +1,7 @@
 package launch_test
 
+//cartwheel:test sim norace
+
 import (
 	"context"
 	"errors"

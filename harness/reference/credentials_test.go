@@ -49,7 +49,7 @@ func (l sizeLimitedConn) Invoke(ctx context.Context, method string, asks, answer
 	return l.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
 }
 
-func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
+func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC_Slow(t *testing.T) {
 	for name, c := range map[string]struct {
 		cluster faultyRotationCluster
 		says    string // expected text of the first violation; "": none

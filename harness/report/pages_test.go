@@ -98,7 +98,7 @@ func writeExampleResults(t *testing.T) string {
 	return results
 }
 
-func TestPagesInABrowser(t *testing.T) {
+func TestPagesInABrowser_Slow(t *testing.T) {
 	browser, results := browsertest.Start(t), writeExampleResults(t)
 	files := browsertest.ServeFiles(t, results)
 	open := func(t *testing.T, page string) browsertest.Tab { return browsertest.Open(browser, t, files+"/"+page) }

@@ -912,7 +912,7 @@ func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 	})
 }
 
-func TestStoredRunIsCompleteAndRechecksTheSame(t *testing.T) {
+func TestStoredRunIsCompleteAndRechecksTheSame_Slow(t *testing.T) {
 	for _, b := range []storeBugs{{}, {forgets: true}, {neverWell: true}} {
 		t.Run(fmt.Sprintf("%+v", b), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { checkRunFolder(t, b) })

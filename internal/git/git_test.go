@@ -112,7 +112,7 @@ func TestUnpackMakesASeparateRepository(t *testing.T) {
 	}
 }
 
-func TestUnpackFindsSubmodulesThatHaveChangedSince(t *testing.T) {
+func TestUnpackFindsSubmodulesThatHaveChangedSince_Slow(t *testing.T) {
 	for _, c := range []struct {
 		change          string
 		remoteIsGone    bool

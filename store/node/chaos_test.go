@@ -25,7 +25,7 @@ type writeAttempt struct {
 // end all replicas are equal, and their hash trees match their records. Every acknowledged value
 // is present, unless a client that had seen it replaced or deleted it. No write that failed
 // definitely is present, and no value that an acknowledged write removed has come back.
-func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
+func TestNoAcknowledgedWriteIsLostUnderRandomFaults_Slow(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *cluster) {

@@ -15,7 +15,7 @@ import (
 
 // A put with a TTL permanently replaces the versions that its context covers. After it expires it
 // counts as deleted, and a concurrent value stays.
-func TestValueExpires(t *testing.T) {
+func TestValueExpires_Slow(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		cl := c.client("n1")

@@ -412,7 +412,7 @@ func TestRestoredNodesDoNotConfirmEachOthersLayout(t *testing.T) {
 }
 
 // Every start begins new actors, and pruning removes the old ones.
-func TestVectorsStayBoundedUnderDailyRestarts(t *testing.T) {
+func TestVectorsStayBoundedUnderDailyRestarts_Slow(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
 		for day := range 30 {
 			for _, id := range three {

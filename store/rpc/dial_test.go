@@ -86,7 +86,7 @@ func startSlowProxy(t *testing.T, address string, roundTrip time.Duration) strin
 	return l.Addr().String()
 }
 
-func TestTLSConnectsOverALongLink(t *testing.T) {
+func TestTLSConnectsOverALongLink_Slow(t *testing.T) {
 	source, err := credentials.Open(certtest.New(t).Write(t, t.TempDir(), "n1"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

@@ -44,7 +44,7 @@ func (e *errorInjector) inject(op errorfs.Op) error {
 // The first disk error may hit a write, a flush, a compaction or the start, and may be transient
 // or permanent. In every case the node keeps running, refuses writes, serves reads, can be closed,
 // and has all acknowledged writes after a restart.
-func TestAnyWriteErrorKeepsReadsAndAcknowledgedWrites(t *testing.T) {
+func TestAnyWriteErrorKeepsReadsAndAcknowledgedWrites_Slow(t *testing.T) {
 	for _, kind := range []struct {
 		name string
 		err  error

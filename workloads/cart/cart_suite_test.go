@@ -1,5 +1,7 @@
 package cart_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

@@ -1,5 +1,7 @@
 package counter_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

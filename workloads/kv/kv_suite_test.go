@@ -1,5 +1,7 @@
 package kv_test
 
+//cartwheel:test sim norace
+
 import (
 	"context"
 	"fmt"

@@ -1,5 +1,7 @@
 package partition_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

@@ -1,5 +1,7 @@
 package register_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

@@ -1,5 +1,7 @@
 package session_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

@@ -1,5 +1,7 @@
 package spec
 
+//cartwheel:test sim
+
 import (
 	"testing"
 

@@ -1,5 +1,7 @@
 package tombstone_test
 
+//cartwheel:test sim norace
+
 import (
 	"os"
 	"testing"

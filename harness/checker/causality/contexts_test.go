@@ -1,5 +1,7 @@
 package causality
 
+//cartwheel:test sampled
+
 import (
 	"testing"
 

@@ -131,7 +131,7 @@ func hardSearch(n int) (h []harness.Op) {
 	return h
 }
 
-func TestOnlyLongSearchesRunInChild(t *testing.T) {
+func TestOnlyLongSearchesRunInChild_Slow(t *testing.T) {
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
 		searcher := func(_ context.Context, s register.Search) register.Answer {

@@ -1,5 +1,7 @@
 package datatype
 
+//cartwheel:test sampled
+
 import (
 	"fmt"
 	"math/rand/v2"

@@ -133,7 +133,7 @@ func corrupt(r *rand.Rand, txns []*testTxn, registers bool) {
 }
 
 // "make test NAME=checkers" runs this with more seeds.
-func TestCheckersOfTransactionsAgree(t *testing.T) {
+func TestCheckersOfTransactionsAgree_Slow(t *testing.T) {
 	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("CARTWHEEL_FUZZ_CHECK"), "4000"))
 	if err != nil {
 		t.Fatal(err)

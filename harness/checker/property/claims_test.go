@@ -157,7 +157,7 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 }
 
 // With -short it runs a third of the cells.
-func TestClaimMatrix(t *testing.T) {
+func TestClaimMatrix_Slow(t *testing.T) {
 	for n, line := range strings.Split(claimMatrix, "\n") {
 		row := strings.Fields(line)
 		for i := 0; i < len(weaknesses) && len(row) > 0 && row[0] != "#"; i++ {

@@ -25,7 +25,7 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState")
+var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState_Slow")
 
 // A convergenceCase is a run of a [replicatedStore]: 6 s of load, and time to converge.
 type convergenceCase struct {
@@ -137,7 +137,7 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 // between the final reads and the listings, and several probes in a row fail by chance.
 var rareConvergenceSeeds = []uint64{999, 1616, 1733, 1887}
 
-func TestVerdictMatchesTrueFinalState(t *testing.T) {
+func TestVerdictMatchesTrueFinalState_Slow(t *testing.T) {
 	seeds := *convergenceSeeds
 	if testing.Short() {
 		seeds /= 20
@@ -230,7 +230,7 @@ func TestRepairAtTheDeadlineIsStillConverging(t *testing.T) {
 
 // With slow reads, the settle time ends after the first rounds of final reads. Keys converge in
 // those rounds because the reads repair them, which says nothing about the keys that are left.
-func TestSlowRoundsTellReadRepairFromSlowRepair(t *testing.T) {
+func TestSlowRoundsTellReadRepairFromSlowRepair_Slow(t *testing.T) {
 	for _, slowdown := range []time.Duration{0, s / 200, s / 100, s / 50} {
 		for _, reads := range []readPolicy{ownReplica, randomReplica, twoReplicas} {
 			c := unrepairedCase()

@@ -184,7 +184,7 @@ func runReplicated(t *testing.T, row []string, defect string, kills ...harness.F
 }
 
 // With -short it runs a third of the cells.
-func TestReplicaMatrix(t *testing.T) {
+func TestReplicaMatrix_Slow(t *testing.T) {
 	for n, line := range strings.Split(strings.TrimSpace(replicaMatrix), "\n")[1:] {
 		row := strings.Fields(line)
 		for i, defect := range []string{"slow", "early", "drops", "misses", "stuck"} {

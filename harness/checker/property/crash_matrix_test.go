@@ -64,7 +64,7 @@ func (c crashLogCluster) Monitor() monitor.Sources {
 }
 
 // With -short it runs one cell of each row.
-func TestCrashColumnsOfTheMatrix(t *testing.T) {
+func TestCrashColumnsOfTheMatrix_Slow(t *testing.T) {
 	// The consistency model makes no difference, so one row of each workload is enough.
 	for n, row := range slices.CompactFunc(matrixRows(), func(a, b []string) bool { return a[0] == b[0] }) {
 		for i, c := range crashColumns {

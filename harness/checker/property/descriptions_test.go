@@ -226,7 +226,7 @@ func (d describedStore) descriptions() []string {
 	})
 }
 
-func TestNoTrueLineHidesADefectOrBlamesACorrectStore(t *testing.T) {
+func TestNoTrueLineHidesADefectOrBlamesACorrectStore_Slow(t *testing.T) {
 	for _, d := range describedStores() {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()

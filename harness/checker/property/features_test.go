@@ -126,7 +126,7 @@ func runFeature(
 }
 
 // With -short it runs one cell of each row.
-func TestFeatureMatrix(t *testing.T) {
+func TestFeatureMatrix_Slow(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(featureMatrix), "\n")
 	models := strings.Fields(lines[0])[1:]
 	for n, line := range lines[1:] {

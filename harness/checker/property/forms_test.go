@@ -77,7 +77,7 @@ var forms = []struct {
 }
 
 // With -short it runs one cell in 37.
-func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
+func TestFormOfAnswersChangesNoCellOfTheMatrix_Slow(t *testing.T) {
 	cells := 0
 	for _, row := range matrixRows() {
 		model := harness.ConsistencyModel(row[1])

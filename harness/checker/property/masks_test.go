@@ -215,7 +215,7 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 }
 
 // With -short, each defect runs without a mask and with one of the masks.
-func TestNoMaskHidesADefect(t *testing.T) {
+func TestNoMaskHidesADefect_Slow(t *testing.T) {
 	for i, d := range ringDefects {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
@@ -260,7 +260,7 @@ func TestReplicasCheckerCountsEachWorkloadOfAMixedRun(t *testing.T) {
 }
 
 // With -short, each mask runs with one workload.
-func TestNoMaskBlamesACorrectStore(t *testing.T) {
+func TestNoMaskBlamesACorrectStore_Slow(t *testing.T) {
 	workloads := strings.Fields("unique register delete scan ttl fields")
 	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
@@ -278,7 +278,7 @@ func TestNoMaskBlamesACorrectStore(t *testing.T) {
 }
 
 // Each seed draws two to four masks, and sometimes a second defect.
-func TestCombinedMasks(t *testing.T) {
+func TestCombinedMasks_Slow(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {
 		seeds = 8
@@ -348,7 +348,7 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 }
 
 // With -short, each mask runs with one workload.
-func TestNoMaskBlamesACorrectStoreWithZones(t *testing.T) {
+func TestNoMaskBlamesACorrectStoreWithZones_Slow(t *testing.T) {
 	workloads := strings.Fields("unique register delete")
 	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
@@ -453,7 +453,7 @@ func TestNodesMustNameTheSameOwnersInTheEnd(t *testing.T) {
 	}
 }
 
-func TestClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
+func TestClaimOfListingsFollowsItsOwnChecker_Slow(t *testing.T) {
 	for defect, want := range map[string]harness.ClaimOutcome{
 		"lists-deleted": harness.ClaimViolated, "lazy-deletes": harness.ClaimHeld,
 	} {

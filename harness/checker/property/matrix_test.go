@@ -1,5 +1,7 @@
 package property_test
 
+//cartwheel:test norace sampled
+
 import (
 	"fmt"
 	"maps"
@@ -194,7 +196,7 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 // Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
 // the columns that exercise the protocol have them. With -short none does, and each row runs the
 // correct store and at most one defect.
-func TestDefectMatrix(t *testing.T) {
+func TestDefectMatrix_Slow(t *testing.T) {
 	var relay string
 	if !testing.Short() {
 		relay = bridgetest.Build(t, "testdata/relay/main.go")

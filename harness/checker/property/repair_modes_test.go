@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/runner"
 )
 
-var repairSeeds = flag.Uint64("repair-seeds", 150, "runs of TestVerdictIsTrueInEveryModeOfRepair")
+var repairSeeds = flag.Uint64("repair-seeds", 150, "runs of TestVerdictIsTrueInEveryModeOfRepair_Slow")
 
 // drawRepairCase returns a store that repairs as it says, and has no bug.
 func drawRepairCase(seed uint64) convergenceCase {
@@ -36,7 +36,7 @@ func drawRepairCase(seed uint64) convergenceCase {
 	return c
 }
 
-func TestVerdictIsTrueInEveryModeOfRepair(t *testing.T) {
+func TestVerdictIsTrueInEveryModeOfRepair_Slow(t *testing.T) {
 	seeds := *repairSeeds
 	if testing.Short() {
 		seeds /= 10

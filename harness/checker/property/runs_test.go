@@ -160,7 +160,7 @@ func rejectAllDuring(from, to time.Duration) func(time.Duration, harness.NodeID,
 	}
 }
 
-func TestRunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
+func TestRunInWhichTheStoreWasDownIsNotValid_Slow(t *testing.T) {
 	three := []time.Duration{2 * s, 12 * s, 22 * s}
 	runScenarios(t, []scenario{
 		{name: "healthy", pauses: three, want: harness.Valid, says: "under 3 verified faults"},
@@ -275,7 +275,7 @@ func hideLastWrites(until time.Duration) func(time.Duration, int) bool {
 	return func(now time.Duration, write int) bool { return now >= 30*s && now < until && write > 300 }
 }
 
-func TestFinalReadsWaitForConvergence(t *testing.T) {
+func TestFinalReadsWaitForConvergence_Slow(t *testing.T) {
 	runScenarios(t, []scenario{
 		{name: "at once", want: harness.Valid, says: "whose first final reads all agreed"},
 		{

@@ -1,5 +1,7 @@
 package register
 
+//cartwheel:test sampled
+
 import (
 	"bytes"
 	"fmt"

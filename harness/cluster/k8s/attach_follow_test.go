@@ -1,5 +1,7 @@
 package k8s
 
+//cartwheel:test slow norace
+
 import (
 	"testing"
 

@@ -1,5 +1,7 @@
 package ssh
 
+//cartwheel:test slow
+
 import (
 	"fmt"
 	"math/rand/v2"

@@ -10,7 +10,7 @@ import (
 // End to end: a seeded bug is built, run and detected, and the control passes.
 func TestSeededBugIsFoundInSimulation(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
+		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
 	}
 
 	var out, said bytes.Buffer

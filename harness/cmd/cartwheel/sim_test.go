@@ -142,7 +142,7 @@ func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
 
 func TestHuntFindsASeededBug(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
+		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
 	}
 	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart",
 		"--seeds", "2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())

@@ -60,8 +60,9 @@ func TestRunsWithClaimsAreRead(t *testing.T) {
 // A shop is the release's folder with the target file and the client of a store.
 type shop struct {
 	*testing.T
-	dir string
-	env []string
+	archive string
+	dir     string
+	env     []string
 }
 
 // eachShop runs a test for every release that has a shop, whose client then has these defects.
@@ -75,7 +76,7 @@ func eachShopIn(t *testing.T, archive string, defects []string, test func(shop))
 	env := []string{bridgetest.Python(t)}
 	eachRelease(t, archive, func(t *testing.T, path string) {
 		t.Parallel() // a run spends most of its time waiting
-		s := shop{t, unpack(t, path), env}
+		s := shop{t, path, unpack(t, path), env}
 		for _, name := range defects {
 			if err := os.WriteFile(filepath.Join(s.dir, name), nil, 0o644); err != nil {
 				t.Fatal(err)
@@ -107,6 +108,7 @@ func (s shop) expect(command string, want int, texts ...string) {
 
 func TestOptionalFunctionsOfAClientWork(t *testing.T) {
 	eachShop(t, nil, func(s shop) {
+		skipEarlierReleaseIfShort(s.T, s.archive)
 		command, fields := "--workload scan --time 2s", []string{`"owners":[`, `"listing":{`}
 		if !testing.Short() { // values take some seconds to expire
 			command, fields = "--workload scan+ttl --time 10s", append(fields, `"ttl":`)
@@ -123,6 +125,7 @@ func TestOptionalFunctionsOfAClientWork(t *testing.T) {
 
 func TestLocalReadsOfAClientShowMissingCopies(t *testing.T) {
 	eachShop(t, []string{"keeps-one-copy"}, func(s shop) {
+		skipEarlierReleaseIfShort(s.T, s.archive)
 		s.expect("test STORE --seed 7 --workload unique --time 1s", 1, "fewer than W copies")
 	})
 }

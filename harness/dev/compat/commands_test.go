@@ -181,9 +181,6 @@ func listing(t *testing.T, folder string) (out []string) {
 
 // Every command and flag of the last release is still accepted, with the same default.
 func TestCommandsKeepTheirFlags(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
-	}
 	if release, folder, ok := strings.Cut(*record, "="); ok {
 		save(t, release, "commands.txt", listing(t, folder))
 	}

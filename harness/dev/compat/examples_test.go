@@ -8,9 +8,6 @@ import (
 
 // The programs are those of testdata/record/examples.sh.
 func TestGoExamplesOfTheLastReleaseCompile(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
-	}
 	eachRelease(t, "examples.tar.gz", func(t *testing.T, path string) {
 		folders, err := filepath.Glob(filepath.Join(unpack(t, path), "*"))
 		if err != nil || len(folders) == 0 {

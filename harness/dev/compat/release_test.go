@@ -1,7 +1,10 @@
 package compat
 
+//cartwheel:test slow norace
+
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"errors"
 	"io"
@@ -34,6 +37,25 @@ func eachRelease(t *testing.T, file string, test func(t *testing.T, path string)
 	}
 	if len(tested) == 0 {
 		t.Errorf("no release has a %s: nothing was compared", file)
+	}
+}
+
+// skipEarlierReleaseIfShort skips a test of a user's program with -short, unless the archive at path
+// is the same as that of the last release. Tests of stored data never use it.
+func skipEarlierReleaseIfShort(t *testing.T, path string) {
+	t.Helper()
+	snapshots, _ := filepath.Glob("testdata/*/commands.txt") // only the last release has one
+	if len(snapshots) != 1 {
+		t.Fatalf("got the snapshots %q, want that of one release", snapshots)
+	}
+
+	own, ownErr := os.ReadFile(path)
+	last, lastErr := os.ReadFile(filepath.Join(filepath.Dir(snapshots[0]), filepath.Base(path)))
+	if err := errors.Join(ownErr, lastErr); err != nil {
+		t.Fatal(err)
+	}
+	if testing.Short() && !bytes.Equal(own, last) {
+		t.Skip("SKIPPED: a program of an earlier release; '.ci/run full' runs it")
 	}
 }
 

@@ -1,5 +1,7 @@
 package guide
 
+//cartwheel:test norace
+
 import (
 	"errors"
 	"fmt"
@@ -111,7 +113,7 @@ var simulated = regexp.MustCompile(`(?m)^bin/cartwheel test --cluster sim [^#\n]
 // The pages that need Docker or take minutes are covered by TestEveryGuideWorksAsItIsTyped.
 func TestGuidesShowWhatTheirCommandsPrint(t *testing.T) {
 	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
+		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
 	}
 	folder := programs(t)
 	for _, page := range []string{"siblings.md", "quorums.md", "sessions.md"} {

@@ -1,5 +1,7 @@
 package lint
 
+//cartwheel:test norace
+
 import (
 	"log"
 	"os"

@@ -19,7 +19,7 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
+func TestCheckFindsTheSameInBatchesOfRandomHistories_Slow(t *testing.T) {
 	bugs := []checkertest.Bug{
 		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
 		checkertest.DropsWrites, checkertest.BlindReplace, checkertest.NoAntiEntropy,

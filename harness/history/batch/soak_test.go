@@ -30,12 +30,12 @@ import (
 )
 
 var (
-	soakOps     = flag.Int("soak-ops", 0, "operations of TestSoak, for measurements")
-	soakResults = flag.String("soak-results", "", "folder in which TestSoak leaves its runs")
+	soakOps     = flag.Int("soak-ops", 0, "operations of TestSoak_Slow, for measurements")
+	soakResults = flag.String("soak-results", "", "folder in which TestSoak_Slow leaves its runs")
 )
 
-// TestSoak runs a store under pauses in virtual time, and plants one lost write near the end.
-func TestSoak(t *testing.T) {
+// TestSoak_Slow runs a store under pauses in virtual time, and plants one lost write near the end.
+func TestSoak_Slow(t *testing.T) {
 	for workload, model := range map[string]harness.ConsistencyModel{
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {

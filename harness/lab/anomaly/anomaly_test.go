@@ -1,5 +1,7 @@
 package anomaly
 
+//cartwheel:test sim
+
 import (
 	"fmt"
 	"math"

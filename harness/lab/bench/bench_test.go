@@ -1,5 +1,7 @@
 package bench
 
+//cartwheel:test sim
+
 import (
 	"context"
 	"errors"

@@ -1,5 +1,7 @@
 package mutants
 
+//cartwheel:test sim
+
 import (
 	"os"
 	"path/filepath"

@@ -136,10 +136,6 @@ func (i overlayImporter) Import(path string) (*types.Package, error) {
 // A mutant that does not compile is never detected, and a full campaign would take hours to show
 // that.
 func TestEveryBugCompiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; 'make test NAME=race' runs it")
-	}
-
 	root, all := loadCatalogue(t)
 	p := loadProgram(t, root, "./store/...")
 	for _, m := range all {

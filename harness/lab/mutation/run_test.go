@@ -1,5 +1,7 @@
 package mutation
 
+//cartwheel:test sim
+
 import (
 	"bytes"
 	"context"

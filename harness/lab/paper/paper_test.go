@@ -1,5 +1,7 @@
 package paper
 
+//cartwheel:test sim norace
+
 import (
 	"bytes"
 	"fmt"

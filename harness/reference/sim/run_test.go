@@ -1,5 +1,7 @@
 package sim_test
 
+//cartwheel:test sim
+
 import (
 	"bytes"
 	"context"

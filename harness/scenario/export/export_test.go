@@ -1,5 +1,7 @@
 package export
 
+//cartwheel:test sim
+
 import (
 	"fmt"
 	"os"

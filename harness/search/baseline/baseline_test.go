@@ -1,5 +1,7 @@
 package baseline
 
+//cartwheel:test slow
+
 import (
 	"context"
 	"errors"

@@ -1,5 +1,7 @@
 package hunt
 
+//cartwheel:test sim sampled
+
 import (
 	"errors"
 	"slices"

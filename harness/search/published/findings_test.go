@@ -1,5 +1,7 @@
 package published
 
+//cartwheel:test slow
+
 import (
 	"os"
 	"path/filepath"

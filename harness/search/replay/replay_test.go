@@ -1,5 +1,7 @@
 package replay
 
+//cartwheel:test sim norace
+
 import (
 	"bytes"
 	"os"

@@ -1,5 +1,7 @@
 package rules
 
+//cartwheel:test slow
+
 import (
 	"context"
 	"errors"

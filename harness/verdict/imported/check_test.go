@@ -1,5 +1,7 @@
 package imported
 
+//cartwheel:test norace sampled
+
 import (
 	"flag"
 	"os"

@@ -8,7 +8,7 @@ import (
 )
 
 // Porcupine's module has logs of a store that appends text, with their verdicts in their names.
-func TestPorcupinesStoreLogsGetTheirPublishedVerdicts(t *testing.T) {
+func TestPorcupinesStoreLogsGetTheirPublishedVerdicts_Slow(t *testing.T) {
 	dir, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
 		"github.com/anishathalye/porcupine").Output()
 	if err != nil {

@@ -31,7 +31,7 @@ var (
 	siblings     = []string{"quorum+siblings > siblings", "check quorum+siblings > check"}
 )
 
-func TestNoHistoryPassesAModelAndFailsAWeakerOne(t *testing.T) {
+func TestNoHistoryPassesAModelAndFailsAWeakerOne_Slow(t *testing.T) {
 	imported := []string{"check > check quorum > check quorum+lww"}
 	for name, c := range map[string]struct {
 		historyKind

@@ -209,7 +209,7 @@ func TestStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 }
 
 // These waits of 200 ms would take a day if the server did not end them.
-func TestWaitsForAbsoluteDeadlinesEnd(t *testing.T) {
+func TestWaitsForAbsoluteDeadlinesEnd_Slow(t *testing.T) {
 	for _, call := range []string{"futex", "sleep"} {
 		for _, healed := range []bool{false, true} {
 			f, node := newFixture(t), child(t, call)

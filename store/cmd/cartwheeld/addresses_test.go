@@ -1,5 +1,7 @@
 package main
 
+//cartwheel:test slow
+
 import (
 	"strings"
 	"testing"

@@ -1,5 +1,7 @@
 package scenario_test
 
+//cartwheel:test sim norace
+
 import (
 	"context"
 	"errors"

@@ -1,5 +1,7 @@
 package main
 
+//cartwheel:test sim
+
 import (
 	"bytes"
 	"context"

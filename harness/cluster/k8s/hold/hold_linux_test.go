@@ -1,5 +1,7 @@
 package hold
 
+//cartwheel:test slow norace
+
 import (
 	"bufio"
 	"context"

@@ -1,5 +1,7 @@
 package job
 
+//cartwheel:test slow norace
+
 import (
 	"context"
 	"errors"

@@ -1,5 +1,7 @@
 package kube
 
+//cartwheel:test slow norace
+
 import (
 	"encoding/json"
 	"errors"

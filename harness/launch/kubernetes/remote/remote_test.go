@@ -1,5 +1,7 @@
 package remote
 
+//cartwheel:test slow norace
+
 import (
 	"bytes"
 	"context"

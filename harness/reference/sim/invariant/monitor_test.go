@@ -1,5 +1,7 @@
 package invariant_test
 
+//cartwheel:test sim
+
 import (
 	"context"
 	"errors"

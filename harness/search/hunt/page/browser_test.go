@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/search/hunt/result"
 )
 
-func TestPageInABrowser(t *testing.T) {
+func TestPageInABrowser_Slow(t *testing.T) {
 	dir := t.TempDir()
 	found := result.Group{What: browsertest.HostileText, Count: 3, Problem: browsertest.HostileText}
 	err := WritePage(dir, result.Result{

@@ -1,5 +1,7 @@
 package trial
 
+//cartwheel:test sim norace
+
 import (
 	"context"
 	"encoding/json"

@@ -186,7 +186,7 @@ func TestPutTTLSendsTheTimeToLive(t *testing.T) {
 	}
 }
 
-func TestDescribedListingsAndExpiryAreChecked(t *testing.T) {
+func TestDescribedListingsAndExpiryAreChecked_Slow(t *testing.T) {
 	for _, workload := range []string{"scan", "ttl"} {
 		s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: workload, Time: 20 * time.Second}}
 		s.expect(t, harness.Valid)
@@ -196,12 +196,12 @@ func TestDescribedListingsAndExpiryAreChecked(t *testing.T) {
 	}
 }
 
-func TestWrongPathOfTheTokenAccusesNoStore(t *testing.T) {
+func TestWrongPathOfTheTokenAccusesNoStore_Slow(t *testing.T) {
 	s := fakeStore{scan: "next: token", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.expect(t, harness.Unknown, "check the paths in api.scan")
 }
 
-func TestPageInANewFormIsAskedAbout(t *testing.T) {
+func TestPageInANewFormIsAskedAbout_Slow(t *testing.T) {
 	s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.override = func(r fakeRequest) string {
 		if r.F == harness.Scan && r.Node == "n2" && r.sinceLoad > time.Second {
@@ -223,7 +223,7 @@ func TestPageWithoutItsListIsAskedAbout(t *testing.T) {
 	s.expect(t, harness.Invalid)
 }
 
-func TestFormOfAllListingsIsAskedAbout(t *testing.T) {
+func TestFormOfAllListingsIsAskedAbout_Slow(t *testing.T) {
 	const byKey = "call: GET /$prefix/$limit/$last"
 	for line, s := range map[string]fakeStore{
 		`listed-as: "/$key"`:        {scan: "next: cursor", listedAs: "/%s"},

@@ -1,5 +1,7 @@
 package apiclient
 
+//cartwheel:test sampled
+
 import (
 	"fmt"
 	"math/rand/v2"
@@ -42,7 +44,7 @@ func oneofStore(put, refusedWrite, refusedRead string) fakeStore {
 	}
 }
 
-func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
+func TestUndescribedRefusalIsAskedAboutOnce_Slow(t *testing.T) {
 	for line, s := range map[string]fakeStore{
 		`{$status: 202, ok: true}`:               {created: `201 {"ok":true}`, refusedWrite: `202 {"ok":true}`},
 		`{$status: 200, error: "no quorum"}`:     {created: `200 {"ok":true}`, refusedWrite: `200 {"ok":true,"error":"no quorum"}`},
@@ -90,7 +92,7 @@ func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
 	}
 }
 
-func TestErrorBesideASignOfSuccessIsAskedAbout(t *testing.T) {
+func TestErrorBesideASignOfSuccessIsAskedAbout_Slow(t *testing.T) {
 	const stored = proto3 + foundReply +
 		`enum S { STORED = 0; BUSY = 1; } message PutReply { S status = 1; string error = 2; }`
 
@@ -161,7 +163,7 @@ func TestQuotedUnusualValuesAreNoNewFormOfAnswer(t *testing.T) {
 	}
 }
 
-func TestDescribedRefusalIsValid(t *testing.T) {
+func TestDescribedRefusalIsValid_Slow(t *testing.T) {
 	const (
 		success = foundReply + `message PutReply { bool success = 1; }`
 		proto2  = `syntax = "proto2"; message GetReply { optional string value = 1; optional bool found = 2; } `
@@ -377,7 +379,7 @@ func drawStore(r *rand.Rand) (s fakeStore) {
 	return s
 }
 
-func TestRandomFormsOfAnswersGiveNoWrongVerdict(t *testing.T) {
+func TestRandomFormsOfAnswersGiveNoWrongVerdict_Slow(t *testing.T) {
 	seeds := 60
 	if testing.Short() {
 		seeds = 3

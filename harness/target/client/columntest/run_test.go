@@ -1,5 +1,7 @@
 package columntest_test
 
+//cartwheel:test sim
+
 import (
 	"context"
 	"slices"

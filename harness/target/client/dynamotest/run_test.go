@@ -1,5 +1,7 @@
 package dynamotest_test
 
+//cartwheel:test sim norace
+
 import (
 	"context"
 	"slices"
