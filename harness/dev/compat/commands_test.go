@@ -200,6 +200,7 @@ func TestCommandsKeepTheirFlags(t *testing.T) {
 				if _, ok := help(t, folder, name); !ok {
 					change = "no such command any more"
 				}
+			case c.flags == nil: // the command is gone, and its own line has said so
 			default:
 				change = c.flagChange(t, folder, parse(rest))
 				name += " --" + parse(rest).name

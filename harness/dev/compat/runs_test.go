@@ -87,6 +87,23 @@ func TestRunWithCrashPointsIsRead(t *testing.T) {
 	})
 }
 
+// Up to b0c447e the reference store had the workload "episodes". That release has simulated it
+// alone, and together with "anything".
+func TestRunsOfModelTestsAreChecked(t *testing.T) {
+	eachRelease(t, "model-tests.tar.gz", func(t *testing.T, path string) {
+		dir := unpack(t, path)
+		for name, want := range exitCodes(t, dir) {
+			out, code := run(t, programs(t), nil, "cartwheel", "check", filepath.Join(dir, name))
+			if code != want {
+				t.Errorf("check %s exits with %d, want %d:\n%s", name, code, want, out)
+			}
+			if out, code := run(t, programs(t), nil, "cartwheel", "replay", filepath.Join(dir, name)); code != 254 {
+				t.Errorf("replay %s exits with %d, want a refusal with 254:\n%s", name, code, out)
+			}
+		}
+	})
+}
+
 // exitCodes reads codes.txt, which has the release's exit code for each folder beside it.
 func exitCodes(t *testing.T, dir string) map[string]int {
 	t.Helper()
