@@ -24,7 +24,8 @@ import (
 )
 
 func allCheckers() []harness.Checker {
-	return slices.SortedFunc(maps.Values(All()), func(a, b harness.Checker) int { return strings.Compare(a.Name(), b.Name()) })
+	byName := func(a, b harness.Checker) int { return strings.Compare(a.Name(), b.Name()) }
+	return slices.SortedFunc(maps.Values(All()), byName)
 }
 
 func TestCanceledCheckIsUnknown(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 // because its monitor sees every write to a disk.
 func withReplicaSampling(w harness.Workload, t engine.Test) harness.Workload {
 	comparesCopies := func(c harness.Checker) bool { return c.Name() == "copies" }
-	if harness.Simulated(t.Cluster) || w.Control || w.LastWriteWins || !slices.ContainsFunc(w.Checkers, comparesCopies) {
+	if harness.Simulated(t.Cluster) || w.Control || w.LastWriteWins ||
+		!slices.ContainsFunc(w.Checkers, comparesCopies) {
 		return w
 	}
 	w.CrashReads = true

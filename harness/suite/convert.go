@@ -35,8 +35,7 @@ func (k *Config) fieldsByFlag() map[string]any {
 
 // JobOf returns the job that the settings describe. An error is about Config.Flags.
 func JobOf(k Config) (launch.Job, error) {
-	j := launch.Job{Name: k.Suite, Mutant: k.Mutant, Control: k.Control}
-	j.Dir = k.Dir
+	j := launch.Job{Name: k.Suite, Dir: k.Dir, Mutant: k.Mutant, Control: k.Control}
 	values, err := url.ParseQuery(k.Flags)
 	if err != nil {
 		return j, engine.Invalidf("%w", err)

@@ -21,11 +21,11 @@ func (n *Node) Decode(to any) error { return n.decode(reflect.ValueOf(to).Elem()
 
 // decode stores n in v. field is the name of the struct's field that n is part of.
 func (n *Node) decode(v reflect.Value, field string) error {
-	if raw, ok := v.Addr().Interface().(*Node); ok {
+	if raw, ok := reflect.TypeAssert[*Node](v.Addr()); ok {
 		*raw = *n
 		return nil
 	}
-	if u, ok := v.Addr().Interface().(encoding.TextUnmarshaler); ok && n.Kind == Scalar {
+	if u, ok := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); ok && n.Kind == Scalar {
 		if err := u.UnmarshalText([]byte(n.Text)); err != nil {
 			return errorAt(n.Line, "%s: %w", field, err)
 		}

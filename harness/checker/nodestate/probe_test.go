@@ -22,8 +22,8 @@ func attemptsOf(about Probe, script string) (all []Attempt) {
 
 		for _, letter := range round {
 			a := Attempt{
-				Done:         &harness.Op{Kind: harness.Fail, Error: "failed", Time: now, GivenUp: letter == 'x'},
-				ProbeRequest: ProbeRequest{Probe: about, Round: i + 1, Role: Suspect, Deadline: time.Minute},
+				Done:  &harness.Op{Kind: harness.Fail, Error: "failed", Time: now, GivenUp: letter == 'x'},
+				Probe: about, Round: i + 1, Role: Suspect, Deadline: time.Minute,
 			}
 			if unicode.IsUpper(letter) {
 				a.Role = Control

@@ -24,8 +24,6 @@ func AsWritten(op harness.Op) harness.Op {
 }
 
 func withoutNumber(value string) string {
-	if end := strings.LastIndex(value, attemptSeparator); end >= 0 {
-		return value[:end]
-	}
-	return value
+	text, _, _ := strings.CutLast(value, attemptSeparator)
+	return text
 }

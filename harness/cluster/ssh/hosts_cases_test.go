@@ -3,6 +3,7 @@ package ssh_test
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,7 @@ func (l lab) startCluster(prefix ...string) *ssh.Cluster {
 		ip, _, _ := net.SplitHostPort(members[n])
 		return ssh.Service{
 			Find:  []string{"pgrep", "-x", "etcd"},
-			Start: append(prefix[:len(prefix):len(prefix)], string(n), ip, string(n)+"=http://"+ip+":2380"),
+			Start: append(slices.Clip(prefix), string(n), ip, string(n)+"=http://"+ip+":2380"),
 		}
 	})
 	must(l.T, c.Start(l.Context()))

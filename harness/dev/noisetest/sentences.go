@@ -68,7 +68,7 @@ func replaceIn(v reflect.Value, isSentence bool, replace func(string) string) {
 		for i := range v.Len() {
 			replaceIn(v.Index(i), isSentence, replace)
 		}
-		if texts, ok := v.Interface().([]string); ok && isSentence {
+		if texts, ok := reflect.TypeAssert[[]string](v); ok && isSentence {
 			v.Set(reflect.ValueOf(slices.Compact(texts))) // so that the number of blanks does not matter
 		}
 	case kind == reflect.Struct:
@@ -77,7 +77,7 @@ func replaceIn(v reflect.Value, isSentence bool, replace func(string) string) {
 				replaceIn(field, isSentenceField(v.Type(), i), replace)
 			}
 		}
-		if op, ok := v.Addr().Interface().(*harness.Op); ok {
+		if op, ok := reflect.TypeAssert[*harness.Op](v.Addr()); ok {
 			replaceOwnError(op, replace)
 		}
 	}

@@ -109,7 +109,8 @@ func TestErrorsNameTheirLine(t *testing.T) {
 		{"two micro-operations", line(0, "invoke", "txn", "[[:r 1 nil] [:r 2 nil]]") + good, "one micro-operation"},
 		{"no process", "{:type :invoke, :f :read}\n" + good, "process is missing"},
 	} {
-		if _, _, err := readAll(strings.NewReader(c.in), Options{}); err == nil || !strings.Contains(err.Error(), c.want) {
+		_, _, err := readAll(strings.NewReader(c.in), Options{})
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}
 	}

@@ -194,7 +194,8 @@ func TestRegressionIsProvenOnceAndShownByItsReplay(t *testing.T) {
 		r, out := s.hunt(t, h, "none", 1)
 
 		proofs := map[string]int{}
-		for _, g := range filter(r.Groups, func(g result.Group) bool { return g.Comparison.Answer == result.Regression }) {
+		isRegression := func(g result.Group) bool { return g.Comparison.Answer == result.Regression }
+		for _, g := range filter(r.Groups, isRegression) {
 			if proofs[g.What]++; proofs[g.What] > 1 {
 				t.Errorf("%s was proven in several workloads, want one proof\n%s", g.What, out)
 			}

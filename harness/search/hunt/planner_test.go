@@ -52,8 +52,10 @@ func newTestPlanner(o launch.Offer, user engine.Test, first uint64, earlier pers
 func (p *planner) recordValidRound(r round, overhead time.Duration) {
 	e := logEntry{
 		Round: r, Took: r.Time + overhead,
-		Summary: &result.RunSummary{Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: r.Time}}},
-		Extra:   !r.countsAsSeedRun(),
+		Summary: &result.RunSummary{
+			Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: r.Time}},
+		},
+		Extra: !r.countsAsSeedRun(),
 	}
 	p.applyEntry(e)
 	p.elapsed += e.Took

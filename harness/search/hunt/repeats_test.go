@@ -19,7 +19,8 @@ func newHuntWithLog(t *testing.T, user engine.Test) *Hunt {
 	h.Job.Test, h.Folder, h.Progressf = user, t.TempDir(), t.Logf
 	lock, err := result.LockPart(h.Folder, 0)
 	if err == nil {
-		err = h.openLog(lock, result.Part{Plan: result.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, persistentState{})
+		plan := result.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}
+		err = h.openLog(lock, result.Part{Plan: plan}, persistentState{})
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -220,7 +220,9 @@ func (h *simulatedHunt) runTogether(rounds []round, limits []time.Duration) {
 }
 
 func (h *simulatedHunt) countSearch(e *logEntry) {
-	e.Summary = &result.RunSummary{Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: e.Round.Time}}}
+	e.Summary = &result.RunSummary{
+		Record: result.Record{Spent: map[string]time.Duration{result.LoadActivity: e.Round.Time}},
+	}
 	h.part.Tally.Seeds++
 	h.part.Tally.Faults++
 	for _, kind := range e.Observed.Kinds {

@@ -178,7 +178,9 @@ func (s *persistentState) addRun(e logEntry, today string) {
 	if !e.Provisional {
 		maps.DeleteFunc(s.Failures, func(_ string, f oldFailure) bool {
 			return f.Provisional != "" &&
-				slices.ContainsFunc(e.Summary.Failures, func(g result.Group) bool { return g.First.Run == f.Provisional })
+				slices.ContainsFunc(e.Summary.Failures, func(g result.Group) bool {
+					return g.First.Run == f.Provisional
+				})
 		})
 	}
 

@@ -59,10 +59,7 @@ func MeasureDegradations(res harness.Result) ([]Measurement, error) {
 // newBooleanMeasurement returns the measurement of a degradation that a run either has or does not
 // have.
 func newBooleanMeasurement(kind, site string, occurred bool, explanation string) Measurement {
-	m := Measurement{
-		Severe:  occurred,
-		Anomaly: harness.Anomaly{Kind: kind, Site: site, Story: []string{explanation}},
-	}
+	m := Measurement{Severe: occurred, Kind: kind, Site: site, Story: []string{explanation}}
 	if occurred {
 		m.Size = 1
 	}

@@ -54,9 +54,9 @@ func Parse(name string) Signature {
 	if symptomWithSite.MatchString(name) {
 		return Signature{Symptom: name}
 	}
-	if i := strings.LastIndex(name, inSeparator); i >= 0 && workloadName.MatchString(name[i+len(inSeparator):]) {
-		s := Parse(name[:i])
-		s.Workload = name[i+len(inSeparator):]
+	if before, after, ok := strings.CutLast(name, inSeparator); ok && workloadName.MatchString(after) {
+		s := Parse(before)
+		s.Workload = after
 		return s
 	}
 
@@ -67,13 +67,13 @@ func Parse(name string) Signature {
 		return Signature{Symptom: symptom, AnyFault: true}
 	}
 
-	i := strings.LastIndex(name, underSeparator)
-	if i < 0 {
+	before, after, ok := strings.CutLast(name, underSeparator)
+	if !ok {
 		return Signature{}
 	}
 
-	s := Signature{Symptom: name[:i]}
-	for kind := range strings.SplitSeq(name[i+len(underSeparator):], ",") {
+	s := Signature{Symptom: before}
+	for kind := range strings.SplitSeq(after, ",") {
 		s.Kinds = append(s.Kinds, strings.TrimSpace(kind))
 	}
 

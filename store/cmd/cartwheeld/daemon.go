@@ -272,7 +272,7 @@ func newRand() (store.Rand, error) {
 	return func(names ...uint64) uint64 {
 		b := seed[:]
 		for _, n := range names {
-			b = binary.BigEndian.AppendUint64(b[:len(b):len(b)], n)
+			b = binary.BigEndian.AppendUint64(slices.Clip(b), n)
 		}
 		sum := sha256.Sum256(b)
 		return binary.BigEndian.Uint64(sum[:])

@@ -47,7 +47,7 @@ func (a *asyncAssertion) observe(f reflect.Value) any {
 		a.beginAttempt()
 
 		if len(args) > 0 && f.Type().In(0) == reflect.TypeFor[gomega.Gomega]() {
-			if g, ok := args[0].Interface().(*gomega.WithT); ok {
+			if g, ok := reflect.TypeAssert[*gomega.WithT](args[0]); ok {
 				inner := a.gomega
 				inner.WithT, inner.enclosing = g, a.expectation
 				args[0] = reflect.ValueOf(inner)

@@ -30,7 +30,7 @@ func failerOf(ctx context.Context) failer {
 		return nil
 	}
 
-	f, _ := reflect.NewAt(v.Type().Elem(), v.UnsafePointer()).Interface().(failer)
+	f, _ := reflect.TypeAssert[failer](reflect.NewAt(v.Type().Elem(), v.UnsafePointer()))
 	return f
 }
 
