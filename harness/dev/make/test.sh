@@ -9,6 +9,9 @@ export RAPID_SEED=${RAPID_SEED:-1}
 
 # Tests say themselves how slow they are, by the names and the marks that CONTRIBUTING.md describes.
 slow_tests='_Slow$'
+# Tests in virtual time run one event after the other. With one thread for each package they take a
+# fifth less CPU time.
+one_thread=-cpu=1
 
 # packages_with PATTERN prints the packages with a test file in which a line matches.
 packages_with() {
@@ -41,16 +44,16 @@ concurrent() {
 	done
 }
 
-# short SKIP PACKAGE... runs the short tests whose names do not match SKIP. After ten silent seconds
-# it says how many packages are done.
+# short FLAG PACKAGE... runs the short tests of packages, with one more flag of "go test". After ten
+# silent seconds it says how many packages are done.
 short() {
-	local skip=$1
+	local flag=$1
 	shift
 	use_image_flags
 	compile "the tests" -test "$@"
 	total=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' "$@" | wc -w)
 	finished=0 printed=$SECONDS
-	follow show_line show_silence go test -short -vet=off -timeout 15m -skip "$skip" "$@"
+	follow show_line show_silence go test -short -vet=off -timeout 15m "$flag" "$@"
 }
 
 show_line() {
@@ -73,11 +76,11 @@ unit)
 	command -v chromium >/dev/null ||
 		echo "skipping the tests of pages in a browser: they need the package chromium"
 	packages=$(quick_packages)
-	short "$slow_tests" $packages
+	short -skip="$slow_tests" $packages
 	;;
 sim)
 	packages=$(marked sim)
-	short '' $packages
+	short $one_thread $packages
 	;;
 changed)
 	packages=$(changed_packages "$2")
@@ -101,7 +104,7 @@ slow)
 		packages=$(marked slow)
 		go test -short -vet=off -timeout 15m $packages || status=$?
 		packages=$(packages_with '^func Test.*_Slow\(' | except "$(marked 'sim|slow')")
-		go test -short -vet=off -timeout 15m -run "$slow_tests" $packages || status=$?
+		go test -short -vet=off -timeout 15m -run "$slow_tests" $one_thread $packages || status=$?
 		exit $status
 	fi
 	# "make test NAME=race" runs all tests of the other packages, except those that need a plain build.
