@@ -1,5 +1,7 @@
 package storage
 
+//cartwheel:test slowrace
+
 import (
 	"context"
 	"errors"

@@ -94,6 +94,10 @@ func (s shop) read(name string) string {
 // expect runs a command of cartwheel, in which STORE stands for the flags that describe the store.
 func (s shop) expect(command string, want int, texts ...string) {
 	s.Helper()
+	if strings.Contains(command, "STORE") || strings.HasPrefix(command, "regress") {
+		skipUnlessSampled(s.T, s.archive)
+	}
+
 	args := strings.Fields(strings.Replace(command, "STORE", s.read("arguments.txt"), 1))
 	out, code := runIn(s.T, s.dir, programs(s.T), s.env, "cartwheel", args...)
 	if code != want {
@@ -108,7 +112,6 @@ func (s shop) expect(command string, want int, texts ...string) {
 
 func TestOptionalFunctionsOfAClientWork(t *testing.T) {
 	eachShop(t, nil, func(s shop) {
-		skipEarlierReleaseIfShort(s.T, s.archive)
 		command, fields := "--workload scan --time 2s", []string{`"owners":[`, `"listing":{`}
 		if !testing.Short() { // values take some seconds to expire
 			command, fields = "--workload scan+ttl --time 10s", append(fields, `"ttl":`)
@@ -125,7 +128,6 @@ func TestOptionalFunctionsOfAClientWork(t *testing.T) {
 
 func TestLocalReadsOfAClientShowMissingCopies(t *testing.T) {
 	eachShop(t, []string{"keeps-one-copy"}, func(s shop) {
-		skipEarlierReleaseIfShort(s.T, s.archive)
 		s.expect("test STORE --seed 7 --workload unique --time 1s", 1, "fewer than W copies")
 	})
 }

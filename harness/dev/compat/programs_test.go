@@ -12,7 +12,7 @@ import (
 func TestWorkloadProgramAndFaultScriptWork(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, "programs.tar.gz", func(t *testing.T, path string) {
-		skipEarlierReleaseIfShort(t, path)
+		skipUnlessSampled(t, path)
 		dir := unpack(t, path)
 		args := strings.Fields(strings.Join(lines(t, filepath.Join(dir, "arguments.txt")), " "))
 		if out, code := runIn(t, dir, programs(t), nil, "cartwheel", args...); code != 0 {

@@ -101,7 +101,7 @@ func TestClientOfInitWorks(t *testing.T) {
 	}))
 	defer store.Close()
 	eachRelease(t, "projects.tar.gz", func(t *testing.T, path string) {
-		skipEarlierReleaseIfShort(t, path)
+		skipUnlessSampled(t, path)
 		values.Clear()
 		out, code := runIn(t, unpack(t, path), programs(t), nil, "cartwheel", "test",
 			"--target=binary/cartwheel.yaml", "--nodes-at=n1="+store.Listener.Addr().String(),

@@ -40,22 +40,28 @@ func eachRelease(t *testing.T, file string, test func(t *testing.T, path string)
 	}
 }
 
-// skipEarlierReleaseIfShort skips a test of a user's program with -short, unless the archive at path
-// is the same as that of the last release. Tests of stored data never use it.
-func skipEarlierReleaseIfShort(t *testing.T, path string) {
+// isSampled reports whether new runs are made with a release's archive. With -short that is so only
+// for the last release. Data, runs and the logs of hunts are always read.
+func isSampled(t *testing.T, archive string) bool {
 	t.Helper()
 	snapshots, _ := filepath.Glob("testdata/*/commands.txt") // only the last release has one
 	if len(snapshots) != 1 {
 		t.Fatalf("got the snapshots %q, want that of one release", snapshots)
 	}
 
-	own, ownErr := os.ReadFile(path)
-	last, lastErr := os.ReadFile(filepath.Join(filepath.Dir(snapshots[0]), filepath.Base(path)))
+	// Of equal archives, eachRelease may have chosen that of an earlier release.
+	own, ownErr := os.ReadFile(archive)
+	last, lastErr := os.ReadFile(filepath.Join(filepath.Dir(snapshots[0]), filepath.Base(archive)))
 	if err := errors.Join(ownErr, lastErr); err != nil {
 		t.Fatal(err)
 	}
-	if testing.Short() && !bytes.Equal(own, last) {
-		t.Skip("SKIPPED: a program of an earlier release; '.ci/run full' runs it")
+	return !testing.Short() || bytes.Equal(own, last)
+}
+
+func skipUnlessSampled(t *testing.T, archive string) {
+	t.Helper()
+	if !isSampled(t, archive) {
+		t.Skip("SKIPPED: makes new runs with the files of an earlier release; '.ci/run full' runs it")
 	}
 }
 

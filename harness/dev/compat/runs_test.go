@@ -37,6 +37,9 @@ func TestRunsAreRead(t *testing.T) {
 			if out, code := cartwheel(t, "check", filepath.Join(dir, name)); code != want {
 				t.Errorf("check %s ends with %d, the run did with %d:\n%s", name, code, want, out)
 			}
+			if !isSampled(t, path) {
+				continue
+			}
 			// After a change of the store, a replay may produce another history. It must then say
 			// so, which also shows that it has read the run.
 			out, code := cartwheel(t, "replay", filepath.Join(dir, name))

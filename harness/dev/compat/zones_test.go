@@ -33,15 +33,9 @@ func TestClaimsAboutZonesAndFieldsKeepTheirMeaning(t *testing.T) {
 const testFields = "test STORE --target ./zones.yaml --seed 7 --workload fields --time 8s"
 
 func TestFieldsOfAClientWork(t *testing.T) {
-	eachShopIn(t, "nights.tar.gz", nil, func(s shop) {
-		skipEarlierReleaseIfShort(s.T, s.archive)
-		s.expect(testFields, 0)
-	})
+	eachShopIn(t, "nights.tar.gz", nil, func(s shop) { s.expect(testFields, 0) })
 }
 
 func TestFieldsOfAClientShowLostWrites(t *testing.T) {
-	eachShopIn(t, "nights.tar.gz", []string{"replaces-rows"}, func(s shop) {
-		skipEarlierReleaseIfShort(s.T, s.archive)
-		s.expect(testFields, 1)
-	})
+	eachShopIn(t, "nights.tar.gz", []string{"replaces-rows"}, func(s shop) { s.expect(testFields, 1) })
 }

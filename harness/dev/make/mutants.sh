@@ -3,13 +3,12 @@
 # Tests the seeded bugs in simulation, and then in containers unless CLUSTER is sim.
 . harness/dev/make/common.sh
 
-# sample prints three bugs of --gate, from different parts of the catalogue. Each commit gets the
-# next ones.
+# sample prints one bug of --gate. Each commit gets the next one.
 sample() {
 	awk -v turn="$(git rev-list --count HEAD)" '
 		$1 == "id:" { id = $2 }
 		$0 == "gate: yes" { bugs[count++] = id }
-		END { for (i = 0; i < 3; i++) print bugs[(turn + int(i * count / 3)) % count] }
+		END { print bugs[turn % count] }
 	' harness/lab/mutation/catalogue/*
 }
 

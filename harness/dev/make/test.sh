@@ -115,7 +115,7 @@ race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	use_image_flags
 	if [ -n "${SHORT:-}" ]; then
-		packages=$(quick_packages | except "$(marked norace)" | concurrent)
+		packages=$(quick_packages | except "$(marked 'norace|slowrace')" | concurrent)
 		flags="-short -timeout 15m -skip $slow_tests"
 	else
 		packages=$(go list ./... | except "$(marked norace)")

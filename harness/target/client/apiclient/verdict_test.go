@@ -1,6 +1,6 @@
 package apiclient
 
-//cartwheel:test sampled
+//cartwheel:test sampled slowrace
 
 import (
 	"fmt"
