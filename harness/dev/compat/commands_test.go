@@ -186,22 +186,19 @@ func TestCommandsKeepTheirFlags(t *testing.T) {
 	}
 	folder := programs(t)
 	eachRelease(t, "commands.txt", func(t *testing.T, path string) {
-		now := map[string]command{}
+		now, exists := map[string]command{}, map[string]bool{}
 		for _, line := range lines(t, path) {
 			name, rest, isFlag := strings.Cut(line, " --")
 			c, known := now[name]
 			if !known {
-				c, _ = help(t, folder, name)
+				c, exists[name] = help(t, folder, name)
 				now[name] = c
 			}
 			change := ""
 			switch {
-			case !isFlag:
-				if _, ok := help(t, folder, name); !ok {
-					change = "no such command any more"
-				}
-			case c.flags == nil: // the command is gone, and its own line has said so
-			default:
+			case !exists[name] && !isFlag: // the changelog need not name its flags too
+				change = "no such command any more"
+			case exists[name] && isFlag:
 				change = c.flagChange(t, folder, parse(rest))
 				name += " --" + parse(rest).name
 			}
