@@ -19,7 +19,8 @@ type Env struct {
 	Results       string          // folder for results; empty: nothing is written
 	Keep          bool            // leave the cluster running
 
-	// Runs that share ProbeCache try each unusual form of keys only once.
+	// Runs that share ProbeCache try each unusual form of keys only once. All of them must have
+	// the same store, version, client and settings.
 	ProbeCache *sync.Map
 	// Runs that share CrashPoints go through the store's crash points together.
 	CrashPoints *crashpoint.Queue

@@ -393,7 +393,9 @@ func TestGoldenDetection(t *testing.T) {
 
 	got, err := os.ReadFile(name)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("harness/lab/mutation/catalogue/README.md is not what %s gives (%v): 'make mutants NAME=all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
+		t.Errorf("harness/lab/mutation/catalogue/README.md is not what %s gives (%v): "+
+			"'make mutants NAME=all' measures again, 'make golden' writes it from what was measured",
+			PublishedFile, err)
 	}
 }
 
