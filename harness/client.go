@@ -85,10 +85,10 @@ type Reading struct {
 	// custom functions only: the answer, as JSON
 	Result json.RawMessage
 
-	Listing   *Listing // [Scan] only
-	Owners    []NodeID // [Owners] only
-	StoredKey string   // set by the harness, see [Op]
-	Answer    *Answer  // optional, and also set after an error
+	Listing                       *Listing // [Scan] only
+	Owners                        []NodeID // [Owners] only
+	StoredKey, KeyForm, ValueForm string   // set by the harness, see [Op]
+	Answer                        *Answer  // optional, and also set after an error
 
 	Fields map[string]string // the answer to a read with [Fields], without those that are empty
 }

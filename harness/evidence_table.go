@@ -5,9 +5,10 @@ import "time"
 // An EvidenceTable shows an anomaly in a few rows: its operations, the faults between them, and
 // what each node showed in the end. Package harness/verdict/evidence builds and prints it.
 type EvidenceTable struct {
-	Owners  []NodeID      `json:"owners,omitempty"`  // of the anomaly's key, if the history has them
-	Rows    []EvidenceRow `json:"rows"`              // in order of time
-	Omitted int           `json:"omitted,omitempty"` // operations and faults that have no row
+	Owners    []NodeID      `json:"owners,omitempty"`     // of the anomaly's key, if the history has them
+	StoredKey string        `json:"stored_key,omitempty"` // that key in the store, if it is unusual
+	Rows      []EvidenceRow `json:"rows"`                 // in order of time
+	Omitted   int           `json:"omitted,omitempty"`    // operations and faults that have no row
 	// set if cartwheel has made the run, and has injected no fault
 	WithoutFaults bool `json:"without_faults,omitempty"`
 }

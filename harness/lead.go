@@ -14,7 +14,8 @@ type Lead struct {
 
 // Kinds of leads.
 const (
-	LeadShortOutage  = "short-outage"  // an outage that may have been a slow failover
-	LeadSlowRecovery = "slow-recovery" // a restart took much longer than the others
-	LeadLoggedError  = "logged-error"  // a node logged an exception, and went on
+	LeadShortOutage    = "short-outage"    // an outage that may have been a slow failover
+	LeadSlowRecovery   = "slow-recovery"   // a restart took much longer than the others
+	LeadLoggedError    = "logged-error"    // a node logged an exception, and went on
+	LeadRecurringError = "recurring-error" // an error that began with the faults has not stopped after them
 )

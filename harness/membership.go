@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -23,6 +24,45 @@ type Resizer interface {
 	// Wipe empties the disk of a dead node. Its next process starts like an added machine, under a
 	// new name (see [NodeAfterWipes]). A live node is an error.
 	Wipe(ctx context.Context, n NodeID) error
+}
+
+// A ChangeOutcome says what becomes of a change of members when its fault ends.
+type ChangeOutcome string
+
+// The outcomes of a change.
+const (
+	// ChangeStays keeps the new membership. An undo would move the data again, and could so repair
+	// what the change has damaged.
+	ChangeStays ChangeOutcome = "stay"
+	// ChangeIsUndone restores the old membership.
+	ChangeIsUndone ChangeOutcome = "undo"
+)
+
+// CanStay reports whether a fault is a join, a leave or a replacement that needs no undo.
+func (f Fault) CanStay() bool {
+	names := []string{"join", "leave", "replace", "amid-leave", "late-leave"}
+	return f.Does(ChangesMembers) && slices.Contains(names, f.Name)
+}
+
+// Stays reports whether a fault is a change of members that outlasts the run.
+func (f Fault) Stays() bool { return f.Then == ChangeStays }
+
+// Removes reports whether a fault lets a node leave, or replaces it by a new machine.
+func (f Fault) Removes(n NodeID) bool {
+	return f.Does(ChangesMembers) && slices.Contains(f.Nodes, n) &&
+		(f.Spare != "" || strings.HasSuffix(f.Name, "leave"))
+}
+
+// MembersAfter returns the members after the changes among some faults, in the order of joining.
+func MembersAfter(members []NodeID, faults ...Fault) []NodeID {
+	members = slices.Clone(members)
+	for _, f := range faults {
+		members = slices.DeleteFunc(members, f.Removes)
+		if f.Does(ChangesMembers) && f.Spare != "" && f.Intervention == nil {
+			members = append(members, f.Spare)
+		}
+	}
+	return members
 }
 
 // A Rewinder can put a node back on an old copy of its disk, like an operator who restores a

@@ -31,6 +31,9 @@ type Fault struct {
 	Skew   *Skew      `json:"skew,omitempty"`   // clock: how it is wrong
 	Disk   *DiskFault `json:"disk,omitempty"`   // disk: how it misbehaves
 	Spare  NodeID     `json:"spare,omitempty"`  // membership: the machine that is added
+	// membership: what becomes of the change at Stop. By default it stays, unless another one
+	// follows.
+	Then ChangeOutcome `json:"then,omitempty"`
 	// operator: what the simulated operator does; Nodes, Signal and Spare belong to it
 	Intervention *Intervention `json:"intervention,omitempty"`
 	// kill: the nodes restart on the new version, see [Upgrader]
@@ -47,6 +50,9 @@ type Fault struct {
 	// RestartPolicy is set only in the call of [Nemesis.Heal]. Without it, a node is retried until
 	// the context ends.
 	RestartPolicy *RestartPolicy `json:"-"`
+	// OnRequest is set only in the call of [Nemesis.Inject], and is optional. A change of members
+	// or a hook calls it before each attempt to ask the store.
+	OnRequest func() `json:"-"`
 }
 
 // A Trigger aims a fault at something that the store does. It has either During or Event.
@@ -100,6 +106,8 @@ type Evidence struct {
 	TriggeredBy NodeID `json:"triggered_by,omitempty"`
 	// for a membership fault of a third-party store: the changes that made it and undid it
 	Changes []MemberChange `json:"changes,omitempty"`
+	// for a change of members in an episode or a scenario: when the run saw that it had ended
+	ChangeEnded time.Duration `json:"change_ended,omitempty"`
 	// for an intervention: the nodes that ran but were impaired, at some time before it was healed
 	Impaired map[NodeID]Condition `json:"impaired,omitempty"`
 }
@@ -165,6 +173,7 @@ type Nemesis interface {
 	// Inject injects the fault and verifies that it is active.
 	Inject(ctx context.Context, c Cluster, f Fault, now func() time.Duration) (Evidence, error)
 	// Heal verifies that the fault is still active, heals it, and verifies that it is gone. It adds
-	// its observations to e.
+	// its observations to e. A change of members that [Fault.Stays] is only awaited, and a second
+	// call may undo it.
 	Heal(ctx context.Context, c Cluster, f Fault, e *Evidence, now func() time.Duration) error
 }

@@ -111,6 +111,9 @@ type Op struct {
 	Owners   []NodeID  `json:"owners,omitempty"`   // the answer to [Owners]
 	// of a completed write: the key in the store, if it is unusual; see Traffic.UnusualKeys
 	StoredKey string `json:"stored_key,omitempty"`
+	// of a completed write: the names of the unusual forms of its key and of its value, if any
+	KeyForm   string `json:"key_form,omitempty"`
+	ValueForm string `json:"value_form,omitempty"`
 	// the context that came with the answer; it covers exactly Siblings
 	Token []byte `json:"token,omitempty"`
 	// delete: the write ID of its tombstone in later Siblings, if the client chose one
@@ -198,6 +201,16 @@ type Sibling struct {
 	Tombstone bool   `json:"tombstone,omitempty"`
 	// the store's own ID for the write, if it has one
 	Write string `json:"write,omitempty"`
+}
+
+// MisfitValue returns what a history has for a stored value that begins like the value identity,
+// but is not what a client would have written to its key.
+func MisfitValue(identity, how string) string { return identity + " (" + how + ")" }
+
+// IdentityOf returns the identity of a [MisfitValue]. Any other value is its own identity.
+func IdentityOf(value string) string {
+	identity, _, _ := strings.Cut(value, " (")
+	return identity
 }
 
 // Unfinished is the kind of [Flaw] for background work that did not finish after the last fault was

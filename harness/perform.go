@@ -45,7 +45,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	// An error may report how the request was served, too.
 	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write, got.State, got.Meta
 	op.Listing, op.Owners = got.Listing, got.Owners
-	op.StoredKey, op.Answer = got.StoredKey, got.Answer
+	op.StoredKey, op.KeyForm, op.ValueForm, op.Answer = got.StoredKey, got.KeyForm, got.ValueForm, got.Answer
 	if len(got.Result) == 0 || jsontext.Value(got.Result).IsValid() {
 		op.Result = got.Result
 	} else if err == nil { // a history containing invalid JSON could not be loaded

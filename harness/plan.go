@@ -57,6 +57,8 @@ type Terms struct {
 
 	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
 	Availability string `json:"availability,omitempty"`
+	// in a check of redundancy: that claim requires service while any one node is away
+	ToleratesOneAway bool `json:"tolerates_one_away,omitempty"`
 	// data that a replica has returned survives a crash of that node
 	DurableReplicas bool        `json:"durable_replicas,omitempty"`
 	Repair          RepairMode  `json:"repair,omitempty"`

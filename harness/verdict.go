@@ -116,6 +116,9 @@ type Anomaly struct {
 	Aliases []string `json:"aliases,omitempty"`
 	// of a failure to recover: no node had exited for good, so a crash does not explain it
 	AllRunning bool `json:"all_running,omitempty"`
+	// of the first example of a kind: further violations of that kind, with only their Key, Element
+	// and Ops. They show what the violations share, and are not stored.
+	Further []Anomaly `json:"-"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle
 	Cycle []Dependency `json:"cycle,omitempty"`
 	// the store's own answers to Ops, in a line for each form
