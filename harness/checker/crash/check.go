@@ -53,7 +53,7 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	f := harness.Finding{Checker: Name, Verdict: harness.Valid}
 	incidents, err := Incidents(h)
 	if err == nil {
-		err = recordMonitoringCoverage(&f, h)
+		err = recordObservations(&f, h)
 	}
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -100,10 +100,10 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// recordMonitoringCoverage records in f how many log lines and processes were observed, and adds a
-// warning for everything that could not be observed.
-func recordMonitoringCoverage(f *harness.Finding, h []harness.Op) error {
-	lines, processes := 0, 0
+// recordObservations records in f how many log lines and processes were observed, and adds a
+// warning for everything that could not be observed, and for each error that has not stopped.
+func recordObservations(f *harness.Finding, h []harness.Op) error {
+	lines, processes, recurring := 0, 0, map[harness.NodeID][]RecurringError{}
 	for _, op := range h {
 		if !isFinalResult(op, WatchOp) {
 			continue
@@ -112,7 +112,7 @@ func recordMonitoringCoverage(f *harness.Finding, h []harness.Op) error {
 		if err := json.Unmarshal(op.Result, &w); err != nil {
 			return decodeError(op, err)
 		}
-		lines += w.Lines
+		lines, recurring[op.Node] = lines+w.Lines, w.Recurring
 		if w.Processes {
 			processes++
 		}
@@ -120,6 +120,10 @@ func recordMonitoringCoverage(f *harness.Finding, h []harness.Op) error {
 		for _, p := range w.Problems {
 			f.Warnings = append(f.Warnings, fmt.Sprintf("crashes of %s may be missed: %s", op.Node, p))
 		}
+	}
+
+	for _, lead := range recurringErrorLeads(recurring) {
+		f.Leads, f.Warnings = append(f.Leads, lead), append(f.Warnings, lead.Text)
 	}
 
 	f.Checked = lines + processes

@@ -7,4 +7,5 @@
 // Each crash is named by its [Signature], by which a hunt tells a new crash from a known one.
 //
 // The same scan counts the events that a target file names, such as elections: see [LoggedEvents].
+// It also finds the errors that do not stop after the last heal, see [RecurringError].
 package crash

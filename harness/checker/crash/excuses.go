@@ -71,7 +71,8 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 	for _, w := range t.faults {
 		f := w.Fault
 		hit, until := slices.Contains(f.Nodes, in.Node), healEnd(w)+exitGraceAfterHeal
-		if hit && f.LeavesDamage() {
+		isGone := hit && f.Stays() || f.Spare == in.Node && !f.Stays()
+		if isGone || hit && f.LeavesDamage() {
 			until = forever
 		}
 
@@ -83,8 +84,7 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) &&
 			!t.isFailedRecoveryAfterHeal(w, in):
 			return exemption{"on the faulty disk of " + f.ID, crashed && f.RewindsDisk()}
-		case f.Does(harness.ChangesMembers) &&
-			(hit && in.isWithin(w.Begun, until) || f.Spare == in.Node && in.isWithin(w.Begun, forever)):
+		case f.Does(harness.ChangesMembers) && (hit || f.Spare == in.Node) && in.isWithin(w.Begun, until):
 			found = exemption{"while " + f.ID + " changed its membership", crashed}
 		case f.Does(harness.RunsUserCode) && in.isWithin(w.Begun, until) && found.why == "":
 			found = exemption{"during " + f.ID + ", whose effects are not known", crashed}

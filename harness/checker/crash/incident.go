@@ -27,7 +27,8 @@ type NodeObservation struct {
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
 	Warnings  []string `json:"warnings,omitempty"`  // whole sentences, such as on a flood of logs
 
-	Events map[string][]EventBurst `json:"events,omitempty"` // an entry for each of [Rules.Events]
+	Events    map[string][]EventBurst `json:"events,omitempty"` // an entry for each of [Rules.Events]
+	Recurring []RecurringError        `json:"recurring,omitempty"`
 }
 
 // A Type is what happened in an incident.

@@ -38,6 +38,8 @@ type Scanner struct {
 	// Renumber, if set, maps the number of a line to its number in the saved file. Only
 	// [Scanner.Finish] calls it.
 	Renumber func(int) int
+	// Times, if set, lets the scanner find [Scanner.RecurringErrors].
+	Times *FaultTimes
 
 	log                            string
 	patterns, ignore, exitPatterns patterns
@@ -54,6 +56,7 @@ type Scanner struct {
 	stacks             map[Type]map[string]*repeatCount
 	repeatsByTraceHash map[[sha256.Size]byte]*repeatCount // by the hash of an exception's stack trace
 	bursts             map[string][]EventBurst            // by event
+	errors             map[string]*errorTally             // by [errorShape]
 }
 
 type repeatCount struct{ count, last int } // last is an index in found
@@ -76,6 +79,7 @@ func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner 
 		seesRestarts:       seesRestarts,
 		stacks:             map[Type]map[string]*repeatCount{},
 		events:             events,
+		errors:             map[string]*errorTally{},
 		bursts:             map[string][]EventBurst{},
 		repeatsByTraceHash: map[[sha256.Size]byte]*repeatCount{},
 	}
@@ -112,6 +116,7 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	line := stripDecorations(text)
 	s.attachLinesToExits(at - lag)
 	s.countEvents(atLine, line)
+	s.countError(atLine, line)
 	if strings.TrimSpace(line) != "" {
 		s.recentLines = append(s.recentLines[max(0, len(s.recentLines)+1-lastLinesKept):], line)
 		s.lastLine = number

@@ -17,6 +17,7 @@ var CheckerNames = map[string]string{
 	"counter":           "counter consistency",
 	"crashes":           "crash freedom",
 	"durable-replicas":  "replica durability",
+	"redundancy":        "redundancy",
 	"replicas":          "replication guarantees",
 	"elements":          "element durability",
 	"episodes":          "the model of its API",

@@ -22,6 +22,8 @@ import (
 type Options struct {
 	Rules    crash.Rules
 	KeepData int64 // bytes of each node's data that a failed run keeps, compressed
+	// Usual has the errors that other runs on the same store have seen without faults; optional.
+	Usual *crash.UsualErrors
 }
 
 const (
@@ -35,6 +37,9 @@ const (
 // A Monitor observes a cluster from Start until Finish.
 type Monitor struct {
 	Sources
+	// Times, if set before Finish, lets it find the errors that do not stop.
+	Times *crash.FaultTimes
+
 	rules       crash.Rules
 	secrets     secret.Set
 	began       time.Time
@@ -213,18 +218,40 @@ func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spare
 	}
 
 	nodes := slices.Concat(m.nodes, spares)
-	lines := make([][]harness.Op, len(nodes))
+	scans := make([]*nodeScan, len(nodes))
 	var finishing sync.WaitGroup
 	for i, n := range nodes {
-		finishing.Go(func() { lines[i] = m.finishNode(ctx, n, dir, epoch) })
+		finishing.Go(func() { scans[i] = m.finishNode(ctx, n, dir, epoch) })
 	}
-
 	finishing.Wait()
-	return slices.Concat(lines...)
+
+	var lines []harness.Op
+	for i, scan := range scans {
+		lines = append(lines, scan.historyLines(nodes[i])...)
+	}
+	return lines
 }
 
-func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, epoch time.Time) []harness.Op {
-	w := crash.NodeObservation{Processes: m.Events != nil || m.Process != nil}
+// A nodeScan is what has been found of one node.
+type nodeScan struct {
+	crash.NodeObservation
+	incidents []crash.Incident
+	scanners  []*crash.Scanner // one for each log
+}
+
+// historyLines returns no lines for a nil scan, which is that of a machine that was never added.
+func (scan *nodeScan) historyLines(n harness.NodeID) []harness.Op {
+	if scan == nil {
+		return nil
+	}
+	for _, s := range scan.scanners {
+		scan.Recurring = append(scan.Recurring, s.RecurringErrors()...)
+	}
+	return crash.HistoryLines(n, scan.NodeObservation, scan.incidents)
+}
+
+func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, epoch time.Time) *nodeScan {
+	w := &nodeScan{Processes: m.Events != nil || m.Process != nil}
 	addProblem := func(what string, err error) {
 		if err != nil {
 			w.Problems = append(w.Problems, m.secrets.Mask(fmt.Sprintf("%s: %v", what, err)))
@@ -242,7 +269,10 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 
 	read := func(name string, stamps timestampParser, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
-		s.Mask = m.secrets.Mask
+		s.Mask, w.scanners = m.secrets.Mask, append(w.scanners, s)
+		if t := m.Times; t != nil && !t.HasRemoved(n) {
+			s.Times = t
+		}
 		saved := &savedLog{dir: dir, name: name, limit: headAndTailBytesMax}
 		lines, err := m.scanAndSaveLog(ctx, saved, stamps, epoch, s, fetch)
 		if err != nil && ctx.Err() != nil {
@@ -262,7 +292,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 			return m.Stamped(ctx, n, to)
 		})
 		if err != nil && !slices.Contains(m.nodes, n) {
-			return nil // it was never added
+			return nil
 		}
 		addProblem("its log was not read", err)
 	}
@@ -277,7 +307,8 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 		}
 		addProblem(l.description+" was not read", err)
 	}
-	return crash.HistoryLines(n, w, append(exits, others...))
+	w.incidents = append(exits, others...)
+	return w
 }
 
 // exitsAndOtherIncidents returns the exits of a node in the order of time, and its other incidents.

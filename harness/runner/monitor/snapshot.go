@@ -68,7 +68,7 @@ func (s Snapshot) Lines(ctx context.Context, logs bool) (lines []harness.Op) {
 		defer func() { s.monitor.Stamped = stamped }()
 	}
 	for _, n := range s.monitor.nodes {
-		lines = append(lines, s.monitor.finishNode(ctx, n, "", s.epoch)...)
+		lines = append(lines, s.monitor.finishNode(ctx, n, "", s.epoch).historyLines(n)...)
 	}
 	return lines
 }
