@@ -5,12 +5,17 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 )
 
 // ExamplesMax is how many anomalies of a kind are explained in full.
 const ExamplesMax = 3
+
+// furtherMax is how many violations of a kind are kept in [harness.Anomaly.Further]. With so many,
+// even a fact that half of all keys have is not shared by chance.
+const furtherMax = 12
 
 // A Collector counts anomalies by kind and keeps the best examples of each. Only those
 // get an explanation, since a broken store may yield thousands.
@@ -24,6 +29,8 @@ type Collector struct {
 	empty bool
 	best  map[string][]anomalyExample
 	first map[string]anomalyExample // see [Collector.AddAt]
+
+	further map[string][]harness.Anomaly
 }
 
 type anomalyExample struct {
@@ -37,11 +44,12 @@ func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
 		best: make(map[string][]anomalyExample), first: make(map[string]anomalyExample),
+		further: make(map[string][]harness.Anomaly),
 	}
 }
 
 // Add counts an anomaly. The [ExamplesMax] anomalies of each kind with the lowest rank become
-// examples, and explain is called only for those.
+// examples. explain is called only for those, and for a few further ones.
 func (c *Collector) Add(kind string, rank int, explain func() harness.Anomaly) {
 	c.AddAt(kind, rank, 0, explain)
 }
@@ -53,6 +61,12 @@ func (c *Collector) AddAt(kind string, rank, line int, explain func() harness.An
 	if c.CountsOnly || !c.terms.isViolation(kind) { // an example keeps its lines in memory
 		return
 	}
+	if c.Counts[kind] > ExamplesMax && len(c.further[kind]) < furtherMax {
+		a := explain()
+		brief := harness.Anomaly{Key: strings.Clone(a.Key), Element: strings.Clone(a.Element), Ops: a.Ops}
+		c.further[kind] = append(c.further[kind], brief)
+	}
+
 	e := anomalyExample{rank, line, explain}
 	if first, ok := c.first[kind]; !ok || line < first.line {
 		c.first[kind] = e
@@ -92,8 +106,11 @@ func (c *Collector) anomalies() []harness.Anomaly {
 		if len(best) > 0 && !slices.ContainsFunc(best, isFirst) {
 			best[len(best)-1] = first
 		}
-		for _, e := range best {
+		for i, e := range best {
 			a := e.explain()
+			if i == 0 {
+				a.Further = c.further[kind]
+			}
 			a.Kind = kind
 			slices.Sort(a.Ops)
 			a.Ops = slices.Compact(a.Ops)

@@ -2,4 +2,7 @@
 //
 // A lost write names no fault that began after a read had missed the write. That an anomaly names a
 // fault does not prove that the fault has caused it.
+//
+// [AddSharedFacts] says what the failing keys have in common, such as a coordinator that was
+// killed.
 package cause

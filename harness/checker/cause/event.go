@@ -31,6 +31,12 @@ func describeEffect(f harness.Fault) string {
 	switch {
 	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
 		return "a partition cut " + plaintext.Truncate(describeLinks(f.Links), linkListCharsMax)
+	case f.CanStay() && len(f.Nodes) == 0:
+		return string(f.Spare) + " joined"
+	case f.CanStay() && f.Spare == "":
+		return story.Nodes(f.Nodes) + " left"
+	case f.CanStay():
+		return string(f.Spare) + " replaced " + story.Nodes(f.Nodes)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
 		return nodesWasOrWere(f.Nodes) + " cut off"

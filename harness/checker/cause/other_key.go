@@ -20,33 +20,37 @@ func AttributeToOtherKeys(f *harness.Finding, h *batch.History) {
 	writes := make(map[string]*valueWrites)
 	for _, a := range f.Anomalies {
 		if isPhantom(a) {
-			writes[a.Element] = new(valueWrites)
+			writes[harness.IdentityOf(a.Element)] = new(valueWrites)
 		}
 	}
 	if len(writes) == 0 {
 		return
 	}
 
+	storedKeys := make(map[string]string)
 	for op := range h.Lines() {
 		for _, value := range [...]string{op.Value, op.Element} {
 			if w := writes[value]; w != nil && op.Kind == harness.Invoke && op.Changes() {
 				w.add(*op)
 			}
 		}
+		if op.StoredKey != "" && (writes[op.Value] != nil || writes[op.Element] != nil) {
+			storedKeys[op.Key] = op.StoredKey
+		}
 	}
 
 	inSummary := false
 	for i := range f.Anomalies {
 		a := &f.Anomalies[i]
-		if !isPhantom(*a) || !writes[a.Element].explain(*a) {
+		if !isPhantom(*a) || !writes[harness.IdentityOf(a.Element)].explain(*a) {
 			continue
 		}
 
-		write := writes[a.Element].first
+		write := writes[harness.IdentityOf(a.Element)].first
 		a.Cause, a.Ops = OtherKey, append(slices.Clip(a.Ops), write.Index)
 		a.Story = slices.Insert(slices.Clip(a.Story), 1, fmt.Sprintf(
 			"That is a value of another key: %s wrote it to key %s at %s.",
-			story.Op(write), write.Key, story.Time(write.Time)))
+			story.Op(write), story.Key(write.Key, storedKeys[write.Key]), story.Time(write.Time)))
 
 		if !inSummary {
 			f.Summary += fmt.Sprintf("; key %s showed a value of key %s", a.Key, write.Key)

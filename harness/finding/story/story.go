@@ -202,3 +202,11 @@ func Converged(late int, until time.Duration) string {
 	return fmt.Sprintf(", of which %d had not converged in their first final reads, but within %.1f s after the load",
 		late, until.Seconds())
 }
+
+// Key returns a key of the history, together with its form in the store if that is given.
+func Key(key, stored string) string {
+	if stored == "" {
+		return key
+	}
+	return fmt.Sprintf("%s (stored as %q)", key, stored)
+}

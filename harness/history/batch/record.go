@@ -42,12 +42,15 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 
 	// Most lines have none of the remaining fields, and end here.
 	length := len(op.Element) + len(op.Error) + len(op.State) + len(op.Write) + len(op.StoredKey) +
-		len(op.Context) + len(op.Token) + len(op.Args) + len(op.Result) + len(op.ErrorKind)
+		len(op.Context) + len(op.Token) + len(op.Args) + len(op.Result) + len(op.ErrorKind) +
+		len(op.KeyForm) + len(op.ValueForm)
 	if length == 0 && !op.Blamed && !op.GivenUp && op.TTL == 0 && !hasNestedFields(op) && !hasRareFields(op) {
 		return out, nil
 	}
 
-	for _, text := range [...]string{op.Element, op.Error, op.State, op.Write, op.StoredKey, string(op.ErrorKind)} {
+	for _, text := range [...]string{
+		op.Element, op.Error, op.State, op.Write, op.StoredKey, op.KeyForm, op.ValueForm, string(op.ErrorKind),
+	} {
 		out = appendText(out, text)
 	}
 	for _, data := range [...][]byte{op.Context, op.Token, op.Args, op.Result} {
@@ -108,6 +111,7 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 	}
 
 	op.Element, op.Error, op.State, op.Write, op.StoredKey = in.text(), in.text(), in.text(), in.text(), in.text()
+	op.KeyForm, op.ValueForm = in.text(), in.text()
 	op.ErrorKind = harness.ErrorKind(in.text())
 	op.Context, op.Token, op.Args, op.Result = in.bytes(), in.bytes(), in.bytes(), in.bytes()
 	op.Blamed, op.GivenUp, op.TTL = in.bool(), in.bool(), time.Duration(in.number())

@@ -73,7 +73,7 @@ func Attempts(h []harness.Op) (out []Window) {
 		switch {
 		case op.Action != Heal:
 		case op.Kind == harness.Invoke:
-			w.Healing, w.LastConfirmedActive = op.Time, op.Time
+			w.Healing, w.LastConfirmedActive, w.Fault.Then = op.Time, op.Time, op.Fault.Then
 		default:
 			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
 			if e != nil && e.Healed > 0 {
