@@ -25,6 +25,22 @@ type commandDrivenStore interface {
 // until it has been connected to all members for five seconds.
 const commandRefusalTimeout = 20 * time.Second
 
+// noteRunningCommand notes that the command of a change or of a hook begins on a node.
+func (reg *faultRegistry) noteRunningCommand(f harness.Fault, n harness.NodeID) {
+	reg.running.Store(f.Kind, n)
+	announceRequest(f)
+}
+
+func announceRequest(f harness.Fault) {
+	if f.OnRequest != nil {
+		f.OnRequest()
+	}
+}
+
+// commandRetryPauseMin is the first pause before a command is repeated. It is short because the
+// first attempt often meets a node that has only just started.
+const commandRetryPauseMin = 125 * time.Millisecond
+
 // retryCommand repeats do until it succeeds. Other faults may be the cause of a failure, so it
 // gives up only when ctx ends, or when do has kept failing while the store serves. The caller
 // holds the registry's lock, and do is called with the lock held.
@@ -33,7 +49,7 @@ func (reg *faultRegistry) retryCommand(
 ) error {
 	var commandErr error
 	var since time.Time // start of the current run of failures on a serving store
-	err := reg.retryWithPause(ctx, changeRetryInterval, func() error {
+	err := reg.retryWithBackoff(ctx, commandRetryPauseMin, changeRetryInterval, func() error {
 		err := do()
 		if err == nil || ctx.Err() != nil {
 			return err

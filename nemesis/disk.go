@@ -282,15 +282,19 @@ func (d *Disk) Heal(
 		d.expectAffectedCalls(ctx, pr, cl, f)
 	}
 
+	if f.Disk.Full && hasCapability[ThirdPartyDisks](c) {
+		for _, n := range f.Nodes {
+			_ = cl.HealDiskFault(ctx, n) // the loop below retries this, and reports an error
+		}
+		_ = reg.withoutLock(ctx, func() error {
+			ctxtime.Sleep(ctx, runTimeAfterDiskFull)
+			return nil
+		})
+	}
+
 	var errs []error
 	for _, n := range f.Nodes {
 		err := reg.retry(ctx, func() error { return cl.HealDiskFault(ctx, n) })
-		if err == nil && f.Disk.Full && hasCapability[ThirdPartyDisks](c) {
-			err = reg.withoutLock(ctx, func() error {
-				ctxtime.Sleep(ctx, runTimeAfterDiskFull)
-				return nil
-			})
-		}
 		reg.stopToleratingExit(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
 			restart := func(n harness.NodeID) error { return d.restartProcess(ctx, killer, n) }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -19,8 +20,8 @@ const MembershipKind = "membership"
 // A Membership changes the membership while the store serves and other faults are active: join (an
 // added machine becomes a member), leave (a member hands off its data) and replace (a member is
 // lost with its disk, and an added machine takes its place). The zero value injects all three, one
-// at a time. Healing reverts the change, removes added machines, and waits until all data has
-// moved.
+// at a time. Healing waits until all data has moved. Unless the change [harness.Fault.Stays], it
+// then reverts the change, and removes added machines.
 //
 // Names may select other changes:
 //
@@ -58,8 +59,9 @@ type Membership struct {
 	skipped   []harness.Skip
 	failed    bool // a change by commands was not verified; guarded by the registry's lock
 	// held from Inject to the end of Heal; if changes overlap, only during each of the two calls
-	turn   contextLock
-	active []harness.Fault // active changes; guarded by the registry's lock
+	turn     contextLock
+	active   []harness.Fault // changes that have not been reverted; guarded by the registry's lock
+	standing sync.Map        // has the IDs of those that have been healed, and stay
 	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
 	wipedNodeByFault map[string]harness.NodeID
 	lastRequest      acceptedRequest // guarded by the registry's lock
@@ -316,6 +318,7 @@ func (ch membershipChange) requestOnce(ctx context.Context, do func() error) err
 }
 
 func (ch membershipChange) request(ctx context.Context, do func(context.Context) error) error {
+	announceRequest(ch.fault)
 	replacedDisks := ch.reg.replacedDisks
 	err := ch.reg.withoutLock(ctx, func() error { return do(ctx) })
 	if err == nil {
@@ -354,22 +357,12 @@ func (ch membershipChange) membersDuring() []harness.NodeID {
 
 // membersAfter returns the members after some changes, sorted.
 func membersAfter(members []harness.NodeID, changes ...harness.Fault) []harness.NodeID {
-	members = slices.Clone(members)
-	for _, f := range changes {
-		if !slices.Contains([]string{"join", rebuildName, weighName}, membershipOperation(f)) {
-			members = slices.DeleteFunc(members, func(n harness.NodeID) bool { return n == f.Nodes[0] })
-		}
-		if f.Spare != "" {
-			members = append(members, f.Spare)
-		}
-	}
-	slices.Sort(members)
-	return members
+	return slices.Sorted(slices.Values(harness.MembersAfter(members, changes...)))
 }
 
-// Heal verifies that most nodes know the changed membership, and reverts the change. It then
-// verifies that every serving node knows the reverted membership and has no data left to move. It
-// reports whatever could not be restored.
+// Heal verifies that most nodes know the changed membership, and reverts the change unless it
+// stays. It then verifies that every serving node knows the membership and has no data left to
+// move. It reports whatever could not be restored.
 func (m *Membership) Heal(
 	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
@@ -378,7 +371,9 @@ func (m *Membership) Heal(
 		return fmt.Errorf("heal %s: %w", f.ID, err)
 	}
 
-	if ch.mayOverlap {
+	_, hasStood := m.standing.LoadAndDelete(f.ID)
+	holdsTurn := !ch.mayOverlap && !hasStood
+	if !holdsTurn {
 		if err := m.turn.acquireForStep(ctx, ch.evidenceRecorder, healStep, f); err != nil {
 			return err
 		}
@@ -389,21 +384,25 @@ func (m *Membership) Heal(
 	}
 	defer ch.reg.release()
 
-	ch.active = slices.DeleteFunc(slices.Clone(m.active), func(g harness.Fault) bool { return g.ID == f.ID })
-	if len(ch.active) == len(m.active) {
+	isThisChange := func(g harness.Fault) bool { return g.ID == f.ID }
+	if !slices.ContainsFunc(m.active, isThisChange) {
 		return nil // it never began
 	}
-	defer func() {
-		m.active = slices.DeleteFunc(m.active, func(g harness.Fault) bool { return g.ID == f.ID })
-		if !ch.mayOverlap {
-			m.turn.release()
-		}
-	}()
-
+	if holdsTurn {
+		defer m.turn.release()
+	}
 	if m.commands != nil {
-		err := commandDrivenChange{ch, m.commands}.heal(ctx)
-		m.failed = !e.IsVerified()
-		return err
+		defer func() { m.failed = !e.IsVerified() }()
+	}
+	if f.Stays() {
+		m.standing.Store(f.ID, true)
+		return m.awaitStandingChanges(ctx, ch)
+	}
+
+	ch.active = slices.DeleteFunc(slices.Clone(m.active), isThisChange)
+	defer func() { m.active = slices.DeleteFunc(m.active, isThisChange) }()
+	if m.commands != nil {
+		return commandDrivenChange{ch, m.commands}.heal(ctx)
 	}
 
 	ch.wipedNode = m.wipedNodeByFault[f.ID]
@@ -425,7 +424,38 @@ func (m *Membership) Heal(
 	return nil
 }
 
-// undo reverts make, even if that failed halfway. The store must have moved all data before a
+// awaitStandingChanges waits until the store has completed all changes that have not been reverted,
+// and records that as the evidence of ch.
+func (m *Membership) awaitStandingChanges(ctx context.Context, ch membershipChange) (err error) {
+	last := len(m.active) - 1
+	ch.fault, ch.active = m.active[last], slices.Clone(m.active[:last])
+
+	members := ch.membersDuring()
+	if m.commands != nil {
+		byCommands := commandDrivenChange{ch, m.commands}
+		err = byCommands.recordChangeEnd(ctx, byCommands.awaitMajorityView(ctx, members, true))
+	} else {
+		err = ch.awaitAllSettled(ctx, members, ch.leavingNodes()...)
+	}
+
+	ch.addProbe(phaseAfter, fmt.Sprintf("members %v known to all, no data to move", members), true, err == nil)
+	if err != nil {
+		ch.addProblem("the change did not end: %v", err)
+		return err
+	}
+	ch.Healed = ch.now()
+	return nil
+}
+
+// leavingNodes returns the nodes that must hand off their data before the change is complete.
+func (ch membershipChange) leavingNodes() []harness.NodeID {
+	if membershipOperation(ch.fault) != "leave" {
+		return nil
+	}
+	return ch.fault.Nodes
+}
+
+// undo reverts apply, even if that failed halfway. The store must have moved all data before a
 // machine is removed.
 func (ch membershipChange) undo(ctx context.Context) error {
 	f := ch.fault
@@ -462,11 +492,7 @@ func (ch membershipChange) undo(ctx context.Context) error {
 	}
 
 	if ch.Injected > 0 || half {
-		var goes []harness.NodeID
-		if membershipOperation(f) == "leave" {
-			goes = f.Nodes
-		}
-		if err := ch.awaitAllSettled(ctx, ch.membersDuring(), goes...); err != nil {
+		if err := ch.awaitAllSettled(ctx, ch.membersDuring(), ch.leavingNodes()...); err != nil {
 			return err
 		}
 	}

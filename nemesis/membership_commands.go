@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/ctxtime"
 )
 
 // The membership of a third-party store is changed by commands from its target file. Such a store
@@ -22,6 +21,8 @@ import (
 type membershipCommandStore interface {
 	commandDrivenStore
 	harness.Admitter
+	// MembersListedBy is a cheaper View, which does not ask whether the node has data to move.
+	MembersListedBy(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.NodeID, error)
 }
 
 // kindForMembershipCommands returns the changes that a store has commands and enough nodes for.
@@ -84,9 +85,6 @@ type commandDrivenChange struct {
 	commands membershipCommandStore
 }
 
-// newMembershipTimeMin is the minimum time for which clients use the new membership.
-const newMembershipTimeMin = 2 * time.Second
-
 // inject makes the change. It verifies that a majority of the members reported the old membership
 // before, and that a majority of the new members reports the new one afterwards.
 func (ch commandDrivenChange) inject(ctx context.Context) error {
@@ -108,10 +106,7 @@ func (ch commandDrivenChange) inject(ctx context.Context) error {
 	}
 
 	ch.Injected = began
-	return ch.reg.withoutLock(ctx, func() error {
-		ctxtime.Sleep(ctx, newMembershipTimeMin)
-		return nil
-	})
+	return nil
 }
 
 func (ch commandDrivenChange) apply(ctx context.Context) error {
@@ -193,7 +188,7 @@ func (ch commandDrivenChange) readmitNode(ctx context.Context, n harness.NodeID)
 	if !removed {
 		others := slices.DeleteFunc(ch.membersBefore(), func(m harness.NodeID) bool { return m == n })
 		if err := ch.retry(ctx, func() error {
-			views, err := ch.fetchViews(ctx, others)
+			views, err := ch.fetchViews(ctx, others, false)
 			listed := 0
 			for _, v := range views {
 				if slices.Contains(v.Members, n) {
@@ -227,7 +222,7 @@ func (ch commandDrivenChange) removeMember(ctx context.Context, n harness.NodeID
 		if store, ok := ch.commands.(clientDrainer); ok { // aimed faults count from the command
 			store.Withdraw(ctx, ch.cluster, n)
 		}
-		ch.reg.running.Store(MembershipKind, n)
+		ch.reg.noteRunningCommand(ch.fault, n)
 		return ch.store.Leave(ctx, ch.cluster, n)
 	})
 }
@@ -261,7 +256,7 @@ func (ch commandDrivenChange) addMember(ctx context.Context, n, gone harness.Nod
 			return err
 		}
 		removeFaultMark(ch.reg.dead, n, id)
-		ch.reg.running.Store(MembershipKind, n)
+		ch.reg.noteRunningCommand(ch.fault, n)
 		err := ch.reg.withoutLock(ctx, func() error { return ch.store.Join(ctx, ch.cluster, n) })
 		if err == nil {
 			ch.reg.stopToleratingExit(n, id)
@@ -380,14 +375,14 @@ func (ch commandDrivenChange) awaitMajorityView(ctx context.Context, members []h
 		}
 
 		one := running[first%len(running)]
-		if views, err := ch.fetchViews(ctx, []harness.NodeID{one}); err == nil {
+		if views, err := ch.fetchViews(ctx, []harness.NodeID{one}, settled); err == nil {
 			err = ch.checkView(one, views[one], members, settled)
 			if errors.Is(err, harness.ErrPending) {
 				return err
 			}
 		}
 
-		views, err := ch.fetchViews(ctx, running)
+		views, err := ch.fetchViews(ctx, running, settled)
 		agreed := 0
 		for i, n := range running {
 			v, answered := views[n]
@@ -424,14 +419,22 @@ func (ch commandDrivenChange) checkView(
 }
 
 // fetchViews asks nodes for the members, all at once. It returns the answers, and the first error.
+// Unless asksSettled is set, each node counts as settled.
 func (ch commandDrivenChange) fetchViews(
-	ctx context.Context, nodes []harness.NodeID,
+	ctx context.Context, nodes []harness.NodeID, asksSettled bool,
 ) (map[harness.NodeID]harness.MemberView, error) {
 	got, errs := make([]harness.MemberView, len(nodes)), make([]error, len(nodes))
 	_ = ch.reg.withoutLock(ctx, func() error {
 		var asking sync.WaitGroup
 		for i, n := range nodes {
-			asking.Go(func() { got[i], errs[i] = ch.store.View(ctx, ch.cluster, n) })
+			asking.Go(func() {
+				if asksSettled {
+					got[i], errs[i] = ch.store.View(ctx, ch.cluster, n)
+					return
+				}
+				got[i].Settled = true
+				got[i].Members, errs[i] = ch.commands.MembersListedBy(ctx, ch.cluster, n)
+			})
 		}
 		asking.Wait()
 		return nil

@@ -194,6 +194,7 @@ func (o *Operator) runTaskStep(
 	n, reg := f.Nodes[0], o.registry()
 	var done string
 	err := reg.retryWithPause(ctx, changeRetryInterval, func() error {
+		announceRequest(f)
 		return reg.withoutLock(ctx, func() (err error) {
 			done, err = task(ctx, c, n, f.Name)
 			return err

@@ -30,7 +30,7 @@ func (o *Operator) runHook(
 			return fmt.Errorf("%s does not run: %w", n, errRequiredNodesStopped)
 		}
 		began := e.now()
-		reg.running.Store(OperatorKind, n)
+		reg.noteRunningCommand(f, n)
 		defer reg.running.Delete(OperatorKind)
 		err := reg.withoutLock(ctx, func() (err error) {
 			done, err = part(ctx, c, n, f.Name)

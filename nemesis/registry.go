@@ -132,11 +132,16 @@ func (reg *faultRegistry) retry(ctx context.Context, do func() error) error {
 	return reg.retryWithPause(ctx, retryInterval, do)
 }
 
-// retryWithPause is like retry, with the given pause between attempts. It returns the error of
-// the last attempt that ctx did not interrupt.
+// retryWithPause is like retry, with the given pause between attempts.
 func (reg *faultRegistry) retryWithPause(ctx context.Context, pause time.Duration, do func() error) error {
+	return reg.retryWithBackoff(ctx, pause, pause, do)
+}
+
+// retryWithBackoff is like retry, with a pause that doubles from first to longest. It returns the
+// error of the last attempt that ctx did not interrupt.
+func (reg *faultRegistry) retryWithBackoff(ctx context.Context, first, longest time.Duration, do func() error) error {
 	var lastErr error
-	for {
+	for pause := first; ; pause = min(2*pause, longest) {
 		err := do()
 		if err == nil {
 			return nil

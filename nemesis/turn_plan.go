@@ -29,8 +29,8 @@ type Turns struct {
 	Tolerated, Nodes int
 }
 
-// tombstoneLifetimeMax is the longest tombstone lifetime that a membership change outlasts.
-const tombstoneLifetimeMax = 20 * time.Second
+// TombstoneLifetimeMax is the longest tombstone lifetime that a membership change outlasts.
+const TombstoneLifetimeMax = 20 * time.Second
 
 // Timing returns the times that the nemesis of a kind should have.
 func (t Turns) Timing(kind string) schedule.Timing {
@@ -44,7 +44,7 @@ func (t Turns) Timing(kind string) schedule.Timing {
 		least, spread = 1500*time.Millisecond, 1500*time.Millisecond
 	case f.Does(harness.ChangesMembers): // keys are deleted and collected before they move back
 		least += 3 * time.Second
-		if t.TimeLimits.Tombstones <= tombstoneLifetimeMax {
+		if t.TimeLimits.Tombstones <= TombstoneLifetimeMax {
 			least += t.TimeLimits.Tombstones
 		}
 	}

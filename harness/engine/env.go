@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/secret"
 	"cartwheel/nemesis/crashpoint"
@@ -22,6 +23,8 @@ type Env struct {
 	// Runs that share ProbeCache try each unusual form of keys only once. All of them must have
 	// the same store, version, client and settings.
 	ProbeCache *sync.Map
+	// Runs that share UsualErrors report no error that one of them has seen without faults.
+	UsualErrors *crash.UsualErrors
 	// Runs that share CrashPoints go through the store's crash points together.
 	CrashPoints *crashpoint.Queue
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/harness"
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/nemesis/episode"
 )
 
@@ -61,13 +61,18 @@ func flagsThatAreSet(isSet map[string]bool) []string {
 
 // adaptToEpisode removes from a workload what needs a steady load. It returns an error if the workload
 // or the nodes that hold data rule out an episode.
-func adaptToEpisode(w *harness.Workload, dataNodes []harness.NodeID, store StoreInfo) error {
+func (p *preparation) adaptToEpisode() error {
+	w, store, dataNodes := &p.workload, p.info, episode.DataNodes(p.Nodes, p.Layout)
+	isClaimed := redundancy.IsClaimed(w.Terms.Availability, p.Nodes, p.Layout)
 	w.Terms.Availability, w.KeyIdleTime = "", 0
+	if p.episode.ChecksRedundancy() { // its own checker reports the outages
+		w.Terms.Availability, w.Terms.ToleratesOneAway, w.Events = "none", isClaimed, nil
+	}
 
-	var p Problems
-	p.Require(w.RoundsGenerator != nil, "the workload %s has no episodes: remove --workload, or choose among %s",
+	var problems Problems
+	problems.Require(w.RoundsGenerator != nil, "the workload %s has no episodes: remove --workload, or choose among %s",
 		w.Name, strings.Join(store.ScriptWorkloads, ", "))
-	p.Require(len(dataNodes) >= episode.NodesMin, "an episode needs %d nodes that hold data, and the cluster has %d",
-		episode.NodesMin, len(dataNodes))
-	return p.Err()
+	problems.Require(len(dataNodes) >= episode.NodesMin,
+		"an episode needs %d nodes that hold data, and the cluster has %d", episode.NodesMin, len(dataNodes))
+	return problems.Err()
 }

@@ -56,6 +56,9 @@ func (p *preparation) setDefaults() (episodeErr error) {
 	}
 
 	p.episode, episodeErr = t.useEpisode(p.faults != nil)
+	if p.episode != nil && p.episode.ChecksRedundancy() { // it only reads and writes
+		p.workloads = p.workloads[len(p.workloads)-1:]
+	}
 	p.chosenTime = t.Time
 	*t = t.WithDefaults(p.info)
 
@@ -104,7 +107,7 @@ func (p *preparation) findWorkload(ctx context.Context) (err error) {
 	if err != nil || p.episode == nil {
 		return err
 	}
-	return adaptToEpisode(&p.workload, episode.DataNodes(p.Nodes, p.Layout), p.info)
+	return p.adaptToEpisode()
 }
 
 // keyIdleTimeMax is the longest [harness.Workload.KeyIdleTime] for which the default load is

@@ -126,7 +126,7 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 	}
 
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, loadOvertimeMax, previewInterval
-	o.Monitor = r.monitor
+	o.Monitor, r.monitor.Usual = r.monitor, r.Env.UsualErrors
 	res, err := runner.Run(running, o)
 	if e, ok := errors.AsType[*NotReady](err); ok && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {

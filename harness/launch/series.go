@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/optional"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/secret"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -46,6 +47,14 @@ func (s *Series) execute(ctx context.Context, p preparedJob) (harness.Result, er
 	if p.job.NoLoad {
 		p.Session.SkipsFirstWrite = true
 		o.Workload.Generator = func(harness.Setup) harness.Generator { return idleGenerator{} }
+	}
+
+	if err := s.series.RestoreMembers(ctx); err != nil {
+		p.Notef("the run gets new nodes, because the last change of members could not be undone: %v",
+			secret.Error(err, p.Env.Secrets.Mask))
+		if err := s.Stop(ctx); err != nil {
+			return engine.NotStartedResult(err)
+		}
 	}
 
 	defer func() { s.placements = append(s.placements, p.Test.Placement) }()

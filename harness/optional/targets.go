@@ -20,6 +20,9 @@ type Traits struct {
 	// HasIdleLinks is set if two nodes may never exchange a message. Otherwise a fault on their
 	// link is verified only if it has affected packets.
 	HasIdleLinks bool
+	// HidesDataMoves is set if [harness.MemberView] calls every node settled, even while data
+	// moves.
+	HidesDataMoves bool
 	// Diskless is set if a node keeps its data only in memory, and so restarts without any.
 	Diskless bool
 }

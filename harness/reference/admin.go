@@ -99,7 +99,7 @@ func WallTime(ctx context.Context, c harness.Cluster, n harness.NodeID) (time.Ti
 // one answers.
 func (t *Target) Replicas(ctx context.Context, c harness.Cluster, key string) ([]harness.NodeID, error) {
 	var errs []error
-	for _, n := range c.Nodes() {
+	for _, n := range t.memberMachines(c) {
 		r, err := readReplica(ctx, c, n, key)
 		if err != nil {
 			errs = append(errs, err)
@@ -175,7 +175,7 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 func (t *Target) PendingWork(ctx context.Context, c harness.Cluster, _ []harness.NodeID) (string, error) {
 	var looks string
 	for range 2 {
-		all, reason, err := fetchAllStatuses(ctx, c)
+		all, reason, err := fetchStatuses(ctx, c, t.memberMachines(c))
 		if err == nil {
 			err = t.answerWaitingNodes(ctx, c, all)
 		}
@@ -194,11 +194,10 @@ func (t *Target) PendingWork(ctx context.Context, c harness.Cluster, _ []harness
 	return looks, nil
 }
 
-// fetchAllStatuses returns the status of all nodes, and what they still have to do.
-func fetchAllStatuses(
-	ctx context.Context, c harness.Cluster,
+// fetchStatuses returns the status of some nodes, and what they still have to do.
+func fetchStatuses(
+	ctx context.Context, c harness.Cluster, nodes []harness.NodeID,
 ) (all map[harness.NodeID]client.Status, reason string, err error) {
-	nodes := allMachines(c)
 	statuses := make([]client.Status, len(nodes))
 	var eg errgroup.Group
 	for i, n := range nodes {

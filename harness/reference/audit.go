@@ -68,16 +68,16 @@ const (
 	layoutAgreementPollEvery = 250 * time.Millisecond
 )
 
-// fetchStatusesOnSameLayout returns the status of a node and of the first machine. It waits until
+// fetchStatusesOnSameLayout returns the status of a node and of another one. It waits until
 // both know the same versions of the layout, or until layoutAgreementTimeout has passed.
 func fetchStatusesOnSameLayout(
-	ctx context.Context, c harness.Cluster, n harness.NodeID,
+	ctx context.Context, c harness.Cluster, n, peer harness.NodeID,
 ) (st, other client.Status, err error) {
 	for waited := time.Duration(0); ; waited += layoutAgreementPollEvery {
 		if st, err = fetchStatus(ctx, c, n); err != nil {
 			return st, other, err
 		}
-		if other, err = fetchStatus(ctx, c, c.Nodes()[0]); err != nil {
+		if other, err = fetchStatus(ctx, c, peer); err != nil {
 			return st, other, err
 		}
 		if st.Version == other.Version && st.Live == other.Live || waited >= layoutAgreementTimeout {
@@ -93,10 +93,11 @@ func fetchStatusesOnSameLayout(
 	}
 }
 
-// auditLayout checks a node's layout: that it is well-formed, equals that of the first machine,
+// auditLayout checks a node's layout: that it is well-formed, equals that of the first member,
 // and records the nodes that have left.
 func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw, error) {
-	st, other, err := fetchStatusesOnSameLayout(ctx, c, n)
+	first := t.memberMachines(c)[0]
+	st, other, err := fetchStatusesOnSameLayout(ctx, c, n, first)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.N
 	if st.Version != other.Version || st.Live != other.Live {
 		out = append(out, harness.Flaw{Kind: invariantkind.OtherLayout, Count: 1, What: fmt.Sprintf(
 			"%d live versions of the layout up to %d (%016x), where %s has %d up to %d (%016x)", st.Live,
-			st.Version.Number, st.Version.ID, c.Nodes()[0], other.Live, other.Version.Number, other.Version.ID)})
+			st.Version.Number, st.Version.ID, first, other.Live, other.Version.Number, other.Version.ID)})
 	}
 	return out, nil
 }

@@ -63,7 +63,8 @@ func (t *Target) checkAdminConsistency(
 	if k := trees.Check; k != nil && k.Damaged == 0 && t.tombstoneGCInterval == 0 {
 		t.expectContract(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
-	if n == c.Nodes()[0] {
+	members := t.memberMachines(c)
+	if n == members[0] {
 		t.checkArchiveAndRestore(ctx, c, n, trees)
 		_, _ = t.sendInvalidRequests(ctx, c, n) // a node that has left refuses all requests anyway
 	}
@@ -71,7 +72,7 @@ func (t *Target) checkAdminConsistency(
 	err = errors.Join(t.checkRandomStagedPlans(ctx, c, n), t.checkJoinUsesLatestAddress(ctx, c, n),
 		t.checkPrivilegedCallsDenied(ctx, c, n), t.checkPreexistingValues(ctx, c, n))
 	// Last, because these end the quiescence.
-	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] {
+	if err == nil && n == members[len(members)-1] {
 		err = errors.Join(t.mergeBackupsOnAllNodes(ctx, c), t.replaceCertAuthority(ctx, c, n))
 	}
 	return err

@@ -41,7 +41,7 @@ func (t *Target) ReportDisks(ctx context.Context, c harness.Cluster) ([]byte, er
 func (t *Target) withContextSizes(
 	ctx context.Context, c harness.Cluster, stored []diskrecord.Size,
 ) (sizes []diskrecord.Size, err error) {
-	kv, closer, err := t.openHarnessClient(c, c.Nodes()[0])
+	kv, closer, err := t.openHarnessClient(c, t.memberMachines(c)[0])
 	if err != nil {
 		return nil, err
 	}

@@ -32,8 +32,17 @@ func allMachines(c harness.Cluster) []harness.NodeID {
 	return out
 }
 
+// memberMachines lists the machines whose nodes have not left, and have not been replaced.
+func (t *Target) memberMachines(c harness.Cluster) []harness.NodeID {
+	return slices.DeleteFunc(allMachines(c), func(n harness.NodeID) bool {
+		_, isVacated := t.vacated.Load(n)
+		return isVacated
+	})
+}
+
 // Join makes the node on a machine a member.
 func (t *Target) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	t.vacated.Delete(n)
 	return t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
 		if _, isMember := memberOnMachine(m, n); isMember {
 			return nil, nil
@@ -56,6 +65,9 @@ func (t *Target) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		}
 		return []client.Wish{{Kind: client.WishLeave, Node: id}}, nil
 	})
+	if err == nil {
+		t.vacated.Store(n, true)
+	}
 	return t.recordDeparture(id, err)
 }
 
@@ -116,6 +128,9 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 		}
 		return []client.Wish{{Kind: client.WishForceRemove, Node: lost}}, nil
 	})
+	if err == nil && gone != by {
+		t.vacated.Store(gone, true)
+	}
 	return t.recordDeparture(lost, err)
 }
 

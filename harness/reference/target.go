@@ -63,6 +63,7 @@ type Target struct {
 	settings            harness.StoreOptions
 	monitorFlaws        func() []harness.Flaw   // nil: there is none
 	growthKeys          keysWrittenDuringGrowth // of a growing cluster; only Prepare changes them
+	vacated             sync.Map                // has the machines whose nodes have left, or have been replaced
 
 	mu            sync.Mutex // guards the fields below
 	departed      map[store.NodeID]bool

@@ -2,6 +2,7 @@ package reference
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
@@ -24,7 +25,7 @@ func isOnlyComparingTrees(st client.Status) bool {
 // They compare with one peer every two seconds, so waiting for that costs a run about ten seconds.
 // It only reads: a difference is left for the store to repair.
 func areTreesEqual(ctx context.Context, c harness.Cluster, all map[harness.NodeID]client.Status) (bool, error) {
-	first := c.Nodes()[0]
+	first := slices.Min(slices.Collect(maps.Keys(all)))
 	for _, st := range all {
 		if !st.Settled && (!isOnlyComparingTrees(st) || st.Version != all[first].Version) {
 			return false, nil

@@ -28,7 +28,10 @@ func (r *loadPhase) extendLinksToAddedNodes(f *harness.Fault) {
 			here := slices.Contains(c.Spares(), g.Spare) || slices.Contains(f.Nodes, g.Spare)
 			if (coming || here) && !slices.Contains(nodes, g.Spare) {
 				c.Expect(g.Spare)
-				f.Links, nodes = linksWithAddedNode(*f, nodes, g.Spare), append(nodes, g.Spare)
+				if !(harness.Fault{Links: f.Links}).Affects(g.Spare) {
+					f.Links = linksWithAddedNode(*f, nodes, g.Spare)
+				}
+				nodes = append(nodes, g.Spare)
 			}
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/story"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/nemesis"
 	"cartwheel/nemesis/episode"
 )
 
@@ -26,6 +26,10 @@ const (
 	// episodeKeysMin is how many keys an episode needs to put the nodes into their different roles.
 	episodeKeysMin = 32
 
+	// requestsPerDetectionTime is the pace of the requests while data moves. A round then lasts for
+	// about twice the time in which the store detects a fault.
+	requestsPerDetectionTime = 150
+
 	faultActionPollEvery = 10 * time.Millisecond
 )
 
@@ -36,17 +40,17 @@ type episodeRun struct {
 	active       []*episodeFault
 	lastChange   time.Duration // when the last injection or heal ended
 	faultActions sync.WaitGroup
-	unfinished   []*faultAction
+	unfinished   []*moment // the ends of the injections and heals that a step may wait for
+	overlapped   *moment   // the end of the last heal, if the step after it has not waited for that
 }
 
 type episodeFault struct {
 	harness.Fault
 	evidence harness.Evidence
 	stage    *faultStage
+	progress *changeProgress // of a change of members or a hook
+	isOver   bool            // that has ended, and only the heal is left
 }
-
-// A faultAction is an injection or a heal, which has a goroutine of its own.
-type faultAction struct{ endedAt atomic.Int64 }
 
 // chooseEpisodeNodes plans the faults of an episode again, if the store can name the owners of a key.
 // A replay keeps its faults. It still asks the store, because a simulation repeats only if it sends the
@@ -66,7 +70,20 @@ func (r *loadPhase) chooseEpisodeNodes(ctx context.Context) error {
 	if r.opts.Schedule != nil {
 		return nil
 	}
-	return r.replaceSchedule(r.opts.Episode.Schedule(r.opts.Cluster, r.opts.Seed, owners))
+
+	choices := episodeChoices(r.opts)
+	choices.Owners = owners
+	return r.replaceSchedule(r.opts.Episode.Schedule(r.opts.Cluster, choices))
+}
+
+// episodeChoices returns the choices that are known before the nodes run.
+func episodeChoices(o Options) episode.Choices {
+	choices := episode.Choices{Seed: o.Seed}
+	if store, ok := o.Target.(harness.Operator); ok {
+		needsCredentials := func(task string) bool { return o.Recovery == Reported && task == harness.TaskRotate }
+		choices.Hooks = slices.DeleteFunc(store.Tasks(), needsCredentials)
+	}
+	return choices
 }
 
 // runEpisode takes all steps. If the load ends early, it only heals the active faults.
@@ -81,6 +98,10 @@ func (s *scheduler) runEpisode(ctx context.Context) {
 			e.inject(ctx, step.Fault)
 		case step.Action == episode.AwaitDetection:
 			e.awaitDetection(ctx)
+		case step.Action == episode.AwaitTombstones:
+			e.awaitTombstones(ctx)
+		case step.Action == episode.SendUntilEnd:
+			e.sendUntilChangesEnd(ctx, step.Round)
 		default:
 			e.sendRound(ctx, step.Round)
 		}
@@ -96,49 +117,132 @@ func (s *scheduler) runEpisode(ctx context.Context) {
 }
 
 func (e *episodeRun) hasEnded(ctx context.Context) bool {
-	return e.err != nil || ctx.Err() != nil || e.recoveries.shouldEndLoad() || e.recoveries.loadEndedAt.Load() != nil
+	return e.err != nil || e.hasLoadEnded(ctx)
 }
 
 func (e *episodeRun) awaitDetection(ctx context.Context) {
-	if len(e.active) == 0 && len(e.unfinished) > 0 {
+	if len(e.disturbing()) == 0 && len(e.unfinished) > 0 {
 		e.awaitFaultActions(ctx, noDeadline, nil)
 	}
 	e.handleResultsUntil(ctx, e.lastChange+e.detectionTime(), func() bool { return e.hasEnded(ctx) })
 }
 
+func (e *episodeRun) awaitTombstones(ctx context.Context) {
+	if lifetime := e.opts.Workload.Terms.TimeLimits.Tombstones; lifetime <= nemesis.TombstoneLifetimeMax {
+		e.handleResultsUntil(ctx, e.now()+lifetime, func() bool { return e.hasEnded(ctx) })
+	}
+}
+
+// disturbing returns the active faults, apart from the changes and hooks that have ended.
+func (e *episodeRun) disturbing() (faults []harness.Fault) {
+	for _, f := range e.active {
+		if !f.isOver {
+			faults = append(faults, f.Fault)
+		}
+	}
+	return faults
+}
+
+// activeAndStanding returns the faults whose effects are present, in the order of their injection.
+func (e *episodeRun) activeAndStanding() []harness.Fault {
+	faults := e.standing.all()
+	for _, f := range e.active {
+		faults = append(faults, f.Fault)
+	}
+	return faults
+}
+
 // detectionTime has a margin, because requests that begin too early would wait for their timeouts.
-func (e *episodeRun) detectionTime() time.Duration {
-	notice := cmp.Or(e.opts.Workload.Terms.TimeLimits.Notice, assumedNotice)
+func (r *runState) detectionTime() time.Duration {
+	notice := cmp.Or(r.opts.Workload.Terms.TimeLimits.Notice, assumedNotice)
 	return notice + min(notice/4, time.Second)
+}
+
+// patienceUnderFault is how long a step waits for something that an active fault may hold up.
+func (r *runState) patienceUnderFault() time.Duration {
+	return max(restartWaitUnderFaultMin, 2*r.detectionTime())
 }
 
 // sendRound sends requests through the nodes that run, until the generator is done or the round has
 // reached its limit.
 func (e *episodeRun) sendRound(ctx context.Context, number int) {
 	e.round = &requestRound{number: number, end: e.now() + e.opts.Episode.Rounds()[number].Limit}
-	for t, th := range e.threads {
-		if !slices.ContainsFunc(e.active, func(f *episodeFault) bool { return stopsNode(f.Fault, th.worker.node) }) {
-			e.round.threads = append(e.round.threads, t)
-		}
-	}
-
-	for len(e.round.threads) > 0 && !e.hasEnded(ctx) && e.now() < e.round.end {
-		if done := e.startNextOp(ctx); done {
-			break
-		}
+	for isDone := false; !isDone && !e.hasEnded(ctx) && e.now() < e.round.end; {
+		isDone = e.startNextOpOfRound(ctx)
 	}
 }
 
+// startNextOpOfRound is [scheduler.startNextOp] on the threads whose nodes are running members.
+func (e *episodeRun) startNextOpOfRound(ctx context.Context) (isDone bool) {
+	e.reassignThreadsToMembers()
+
+	faults := e.activeAndStanding()
+	e.round.threads = nil
+	for t, th := range e.threads {
+		n := th.worker.node
+		if !slices.ContainsFunc(faults, func(f harness.Fault) bool { return stopsNode(f, n) || f.Removes(n) }) {
+			e.round.threads = append(e.round.threads, t)
+		}
+	}
+	return len(e.round.threads) == 0 || e.startNextOp(ctx)
+}
+
+// sendUntilChangesEnd sends a round at a slow pace, until the active changes and hooks have ended.
+func (e *episodeRun) sendUntilChangesEnd(ctx context.Context, number int) {
+	changes := slices.DeleteFunc(slices.Clone(e.active), func(f *episodeFault) bool { return f.progress == nil })
+	watching, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	ended := e.startAction(ctx, func() {
+		for _, f := range changes {
+			_ = f.progress.awaitEnd(watching) // the heal reports a change that does not end
+		}
+	})
+	isOver := func() bool { return ended.isBefore(e.now()) || e.hasEnded(ctx) }
+
+	pause := e.detectionTime() / requestsPerDetectionTime
+	e.round = &requestRound{number: number}
+	for !isOver() {
+		next := e.now() + pause
+		e.round.end = next
+		e.startNextOpOfRound(ctx)
+		e.handleResultsUntil(ctx, next, isOver)
+	}
+
+	for _, f := range changes {
+		f.isOver = true
+	}
+	e.lastChange = e.now()
+}
+
+// inject injects a fault. For a change of members or a hook, it waits only until that is under way.
 func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
-	active := &episodeFault{Fault: f}
+	active := &episodeFault{Fault: f, stage: e.beginFault()}
+	if takesTime(f) {
+		active.progress = e.followChange(&f, e.activeAndStanding())
+	}
 	e.active = append(e.active, active)
 
-	e.runFaultAction(ctx, noDeadline, func() {
-		e.startCopyReadsBeforeCrash(ctx, f, e.now()+preCrashReadLead, e.faultsOver).Wait()
-		active.stage = e.beginFault()
-		e.injectFault(ctx, &active.Fault, &active.evidence, "", 0)
-		e.progress.addActiveFault(active.Fault)
+	// A fault that is aimed at a moment of a change has no time for reads before a crash.
+	isAimed := slices.ContainsFunc(e.active, func(other *episodeFault) bool { return other.progress != nil })
+	inject := func() {
+		if !isAimed {
+			e.startCopyReadsBeforeCrash(ctx, f, e.now()+preCrashReadLead, e.faultsOver).Wait()
+		}
+		e.injectFault(ctx, &f, &active.evidence, "", 0)
+		e.progress.addActiveFault(f)
+	}
+	if active.progress == nil {
+		e.runFaultAction(ctx, noDeadline, inject)
+		active.Fault = f
+		return
+	}
+
+	e.startAction(ctx, func() {
+		inject()
+		active.progress.noteInjection(active.evidence)
 	})
+	e.runFaultAction(ctx, noDeadline, func() { active.progress.awaitBeginning(ctx) })
 }
 
 // heal heals a fault, if it has begun. After the last active fault, it waits for all nodes that are
@@ -151,20 +255,33 @@ func (e *episodeRun) heal(ctx context.Context, step episode.Step) {
 	f := e.active[i]
 	e.active = slices.Delete(e.active, i, i+1)
 
-	others := make([]harness.Fault, len(e.active))
-	for i, other := range e.active {
-		others[i] = other.Fault
+	// A restarted node may not serve until the other faults are healed, too.
+	patience := e.patienceUnderFault()
+	if e.overlapped != nil {
+		e.awaitFaultActions(ctx, e.now()+2*patience, e.overlapped)
 	}
 
-	deadline := noDeadline
+	others, deadline := e.disturbing(), noDeadline
 	if step.OverlapsNext() {
 		deadline = e.now() + faultActionPollEvery
 	} else if slices.ContainsFunc(others, mayKeepNodesFromServing) {
-		deadline = e.now() + max(restartWaitUnderFaultMin, 2*e.detectionTime())
+		deadline = e.now() + patience
 	}
-	e.runFaultAction(ctx, deadline, func() {
+
+	if f.CanStay() {
+		f.Then = cmp.Or(f.Then, harness.ChangeStays)
+	}
+	ended := e.runFaultAction(ctx, deadline, func() {
+		if f.progress != nil {
+			f.progress.awaitInjection()
+			f.evidence.ChangeEnded = f.progress.ended.time()
+		}
 		e.healAndAwaitNodes(ctx, f.Fault, &f.evidence, f.stage, 0, nodesToAwait(f.Fault, others))
 	})
+
+	if e.overlapped = nil; step.OverlapsNext() && len(e.active) > 0 {
+		e.overlapped = ended
+	}
 }
 
 func mayKeepNodesFromServing(f harness.Fault) bool { return !f.Does(harness.SkewsClocks) }
@@ -172,27 +289,30 @@ func mayKeepNodesFromServing(f harness.Fault) bool { return !f.Does(harness.Skew
 // noDeadline is later than the end of any run. Fault actions have time limits of their own.
 const noDeadline = 100 * 365 * 24 * time.Hour
 
-// runFaultAction begins an action, and waits for it until the deadline.
-func (e *episodeRun) runFaultAction(ctx context.Context, deadline time.Duration, do func()) {
-	action := new(faultAction)
-	e.unfinished = append(e.unfinished, action)
+// startAction calls a function in a goroutine of its own, and returns the moment of its end.
+func (e *episodeRun) startAction(ctx context.Context, do func()) *moment {
+	ended := new(moment)
 	e.faultActions.Go(func() {
 		ctxtime.Sleep(context.WithoutCancel(ctx), 1) // in a simulation, no request begins at this instant
 		do()
-		action.endedAt.Store(int64(e.now()))
+		ended.mark(e.now())
 	})
-	e.awaitFaultActions(ctx, deadline, action)
+	return ended
+}
+
+// runFaultAction begins an action, and waits for it until the deadline.
+func (e *episodeRun) runFaultAction(ctx context.Context, deadline time.Duration, do func()) *moment {
+	ended := e.startAction(ctx, do)
+	e.unfinished = append(e.unfinished, ended)
+	e.awaitFaultActions(ctx, deadline, ended)
+	return ended
 }
 
 // awaitFaultActions waits for one action while a fault is active, and otherwise for all.
-func (e *episodeRun) awaitFaultActions(ctx context.Context, deadline time.Duration, action *faultAction) {
+func (e *episodeRun) awaitFaultActions(ctx context.Context, deadline time.Duration, action *moment) {
 	e.handleResultsUntil(ctx, deadline, func() bool {
-		// An action that ends at this instant does not count yet, so that a simulation repeats.
-		e.unfinished = slices.DeleteFunc(e.unfinished, func(a *faultAction) bool {
-			ended := time.Duration(a.endedAt.Load())
-			return 0 < ended && ended < e.now()
-		})
-		return len(e.unfinished) == 0 || len(e.active) > 0 && !slices.Contains(e.unfinished, action)
+		e.unfinished = slices.DeleteFunc(e.unfinished, func(ended *moment) bool { return ended.isBefore(e.now()) })
+		return len(e.unfinished) == 0 || len(e.disturbing()) > 0 && !slices.Contains(e.unfinished, action)
 	})
 	e.lastChange = e.now()
 }

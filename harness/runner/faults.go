@@ -77,6 +77,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		return
 	}
 
+	r.retargetAfterChanges(&f)
 	r.injectFault(ctx, &f, &evidence, triggeredBy, delay)
 	r.progress.addActiveFault(f)
 
@@ -87,6 +88,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	}
 
 	r.delayHealForOverlap(ctx, f)
+	f.Then = r.scheduledOutcome(f, max(delay, r.now()-f.Stop))
 	var restarting []harness.NodeID
 	if restart != nil {
 		defer r.throttleOnLongRecovery(delay)()
@@ -106,6 +108,7 @@ func (r *loadPhase) healAndAwaitNodes(
 	restarting []harness.NodeID,
 ) {
 	stage.advanceTo(faultHealing)
+	r.settleOutcome(&f, *evidence)
 	r.runAndRecordFaultAction(f, timeline.Heal, evidence, func() error {
 		defer r.rereads.trackFaultAction(f, timeline.Heal, r.now)()
 		err := r.healFault(ctx, f, evidence, delay)
@@ -175,6 +178,12 @@ func (r *loadPhase) healTime(f harness.Fault, evidence harness.Evidence, delay t
 	if f.On != nil {
 		stop = max(stop, evidence.Injected+f.On.Lasts)
 	}
+	if f.Does(harness.ChangesMembers) && r.opts.Recovery == Observed {
+		stop = max(stop, r.now()+newMembershipTimeMin)
+	}
+	if r.scheduledOutcome(f, delay) == harness.ChangeStays {
+		return stop
+	}
 	return r.revertTimeAfterTombstones(f, stop)
 }
 
@@ -227,12 +236,12 @@ func (r *loadPhase) hasReachedOpsLimit() bool {
 }
 
 // recordActualSchedule makes the plan say what has happened, for replays: it removes the skipped
-// faults, and names the points that were reached.
+// faults, names the points that were reached, and says which changes have stayed.
 func (r *loadPhase) recordActualSchedule(ctx context.Context) error {
 	endedEarly := r.recoveries.loadEndedAt.Load() != nil || ctx.Err() != nil
-	begun := make(map[string]bool)
+	begun, outcomes := make(map[string]bool), make(map[string]harness.ChangeOutcome)
 	for _, line := range r.faultLines.all() {
-		begun[line.Fault.ID] = true
+		begun[line.Fault.ID], outcomes[line.Fault.ID] = true, line.Fault.Then
 	}
 
 	var faults []harness.Fault
@@ -241,7 +250,10 @@ func (r *loadPhase) recordActualSchedule(ctx context.Context) error {
 		if point, ok := r.reachedPoints.Load(f.ID); ok {
 			f.Point, changed = point.(*harness.Point), true
 		}
-		if g := r.recoveries.forFault(f); g != nil && g.skipped || endedEarly && !begun[f.ID] {
+		if outcome := outcomes[f.ID]; outcome != "" && outcome != f.Then {
+			f.Then, changed = outcome, true
+		}
+		if g := r.recoveries.forFault(f); g != nil && g.skipped || (endedEarly || r.hasSkippedRest) && !begun[f.ID] {
 			changed = true
 		} else {
 			faults = append(faults, f)
@@ -327,6 +339,7 @@ func (r *runState) sleepUntil(ctx context.Context, at time.Duration, over <-chan
 func (r *loadPhase) runAndRecordFaultAction(
 	f harness.Fault, action string, evidence *harness.Evidence, do func() error,
 ) {
+	f.OnRequest = nil
 	op := harness.Op{
 		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
 		Phase: harness.Load, Action: action, Fault: &f,

@@ -19,7 +19,7 @@ func runFinalPhase(ctx context.Context, r *runState, load loadSummary) error {
 	r.noteImpairedNodes()
 
 	o, run := r.finalOptions(), finalRun{r}
-	o.Plan = r.recording.Plan
+	o.Plan, o.Nodes = r.recording.Plan, r.currentNodes()
 	isImpaired, err := final.Run(ctx, o, final.Env{Journal: run, Progress: run, Nodes: run}, final.Load{
 		Keys: load.keys, HadScans: load.hadScans, LastReadTimedOut: load.lastReadTimedOut,
 		Overload: load.overload.toJSON(), EndedEarly: r.recoveries.outage.Load(),

@@ -74,7 +74,7 @@ func (r *runState) hasNodeExitedForGood(ctx context.Context) bool {
 	defer cancel()
 
 	if k, ok := r.opts.Cluster.(harness.Killer); ok && !r.recoveries.givenUp.Load() {
-		for _, n := range r.nodes {
+		for _, n := range r.currentNodes() {
 			if alive, err := k.Alive(ctx, n); err == nil && !alive {
 				ready := func() error { return r.opts.Target.Ready(ctx, r.opts.Cluster, n) }
 				r.endEarlyIfExitedForGood(n, panics.Catch(ready))

@@ -20,12 +20,13 @@ import (
 type loadPhase struct {
 	*runState
 	loadSummary
-	pendingFaults atomic.Int32 // faults that have begun, but have not been active for long enough
-	reachedPoints sync.Map     // by fault id: the *harness.Point at which the fault held a thread
-	crashed       atomic.Bool  // a crash has made the run invalid
-	latestKey     string       // key of the latest operation; guarded by mu
-	sampler       copySampler
-	rereads       rereadState
+	pendingFaults  atomic.Int32 // faults that have begun, but have not been active for long enough
+	reachedPoints  sync.Map     // by fault id: the *harness.Point at which the fault held a thread
+	crashed        atomic.Bool  // a crash has made the run invalid
+	latestKey      string       // key of the latest operation; guarded by mu
+	sampler        copySampler
+	rereads        rereadState
+	hasSkippedRest bool // a check of redundancy has not needed its remaining faults
 
 	faultsOver chan struct{} // closed when active faults must be healed, and no further one may begin
 	endFaults  func()        // closes faultsOver; may be called again
@@ -56,7 +57,12 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	stopChecking := r.startPreviewChecks(ctx)
 	stopSupervising := r.startCrashRestarter(ctx)
 	stopWatching := r.endLoadOnLowResources(ctx)
-	err := r.runClientsAndFaults(ctx)
+	var err error
+	if r.checksRedundancy() {
+		r.runRedundancyCheck(ctx)
+	} else {
+		err = r.runClientsAndFaults(ctx)
+	}
 	stopWatching()
 	stopSupervising()
 	stopChecking()
@@ -125,6 +131,11 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	stopSampling()
 	s.awaitWorkers()
 	r.keys = s.usedKeys.list()
+	if err == nil && ctx.Err() == nil {
+		clients := r.newDirectClients(ctx, s.unusedProcess())
+		r.readBeforeRepair(clients)
+		clients.close()
+	}
 
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := panics.Catch(c.Close); err != nil {
@@ -132,6 +143,15 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+func (r *runState) checksRedundancy() bool {
+	return r.opts.Episode != nil && r.opts.Episode.ChecksRedundancy()
+}
+
+// hasLoadEnded reports whether the load has ended early, or must do so.
+func (r *loadPhase) hasLoadEnded(ctx context.Context) bool {
+	return ctx.Err() != nil || r.recoveries.shouldEndLoad() || r.recoveries.loadEndedAt.Load() != nil
 }
 
 // endLoadOnRequest ends the load if the caller of the run asks for that before stop is called, see

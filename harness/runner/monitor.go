@@ -1,6 +1,7 @@
 package runner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/runner/monitor"
 	"cartwheel/internal/interrupt"
 )
@@ -77,6 +80,7 @@ func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.P
 		dir = filepath.Join(r.recording.Dir, logsDir)
 	}
 
+	m.Times = r.faultTimes()
 	lines := m.Finish(ctx, dir, *r.epoch.Load(), spares)
 	if graceful.Err() != nil {
 		r.recordProblem(doubt.Unfinished, "the run was interrupted before all logs were searched for crashes")
@@ -89,6 +93,24 @@ func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.P
 		op.Phase = phase
 		r.appendNemesisLine(op)
 	}
+}
+
+// faultTimes says when the nodes have had reasons to log errors. It returns nil if they may still
+// have one.
+func (r *runState) faultTimes() *crash.FaultTimes {
+	loadEnd := r.loadFinished.time()
+	if loadEnd == 0 || len(r.nodeStates().MayBeDown()) > 0 {
+		return nil
+	}
+
+	t := &crash.FaultTimes{
+		Faults: timeline.Attempts(r.faultLines.all()), Recovery: r.detectionTime(), LoadEnd: loadEnd, End: r.now(),
+		Usual: cmp.Or(r.opts.Monitor.Usual, new(crash.UsualErrors)),
+	}
+	if s := r.opts.Series; s != nil {
+		t.HadEarlierFaults = s.hasHadFaults
+	}
+	return t
 }
 
 // monitorAllowance returns how long the monitor may keep a run from recording anything.
@@ -125,7 +147,7 @@ func (r *runState) saveDataDirsIfFailed(ctx context.Context, res harness.Result)
 
 	var saving sync.WaitGroup
 	layout := harness.LayoutOf(r.opts.Cluster)
-	for _, n := range r.nodes {
+	for _, n := range r.currentNodes() {
 		if layout.HoldsNoData(n) {
 			continue
 		}

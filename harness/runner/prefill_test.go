@@ -172,7 +172,7 @@ func TestMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 	})
 }
 
-func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
+func TestSlowChangeThatIsUndoneStillOutlastsTheTombstones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newJoinFixture(t)
 		o := &fx.options
@@ -180,6 +180,7 @@ func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
 		o.Recovery = runner.Observed
 		o.Workload.Terms.TimeLimits.Tombstones = 3 * time.Second
 		o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}
+		o.Schedule[1].Then = harness.ChangeIsUndone
 		res, _, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)

@@ -68,14 +68,16 @@ func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func(
 	}
 }
 
-// notePossiblyMissedWrite remembers the key of a write that a replica may have missed. It skips
-// half of the rows: a reread triggers read repair, which would hide bugs in hints and anti-entropy.
+// mayBeReread is false for half of the rows: a reread triggers read repair, which would hide bugs
+// in hints, in anti-entropy and in a repair command.
+func mayBeReread(key string) bool {
+	_, row := field.SplitKey(key)
+	return key != "" && !field.MayBeDropped(key) && crc32.ChecksumIEEE([]byte(row))%2 == 0
+}
+
+// notePossiblyMissedWrite remembers the key of a write that a replica may have missed.
 func (x *rereadState) notePossiblyMissedWrite(op harness.Op) {
-	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
-		return
-	}
-	_, row := field.SplitKey(op.Key)
-	if crc32.ChecksumIEEE([]byte(row))%2 != 0 {
+	if op.Kind != harness.OK || !op.Changes() || !mayBeReread(op.Key) {
 		return
 	}
 	x.lastKey = op.Key

@@ -72,5 +72,5 @@ func (r *runState) members() []harness.NodeID {
 	if roster, ok := r.opts.Target.(harness.MemberLister); ok {
 		return roster.Members(r.opts.Cluster)
 	}
-	return r.initialClientNodes()
+	return r.recording.Plan.Layout.ClientNodes(r.currentNodes())
 }

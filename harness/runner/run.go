@@ -116,6 +116,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	r.recording.Err = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Secrets.Mask)
 	r.recording.Epoch = *r.epoch.Load()
 	r.progress.stop()
+	o.Series.noteEndOfRun(r)
 
 	h, err := r.readHistory()
 	if concludes {
@@ -156,7 +157,7 @@ func buildPlan(o Options) harness.Plan {
 	}
 	if e := o.Episode; e != nil {
 		if p.Schedule == nil {
-			p.Schedule = e.Schedule(o.Cluster, o.Seed, nil)
+			p.Schedule = e.Schedule(o.Cluster, episodeChoices(o))
 		}
 		p.Episode, p.Title = e.Name, cmp.Or(p.Title, e.SentenceFor(p.Schedule))
 	}
@@ -184,6 +185,8 @@ type runState struct {
 	recoveries   recoveryTracker
 	permanentErr permanentErrorTracker
 	faultLines   faultLog
+	loadFinished moment
+	standing     standingChanges
 	supervised   atomic.Bool // nodes that exit are restarted, see [crashRestarter]
 	nearOverload atomic.Bool // the machine is halfway to a severe overload
 
@@ -308,6 +311,7 @@ func (r *runState) runPhases(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	r.loadFinished.mark(r.now())
 	r.evictions.Load().awaitEvictedNodes(ctx)
 	return runFinalPhase(ctx, r, load)
 }

@@ -389,6 +389,14 @@ func (s *scheduler) updateGenerator(th *clientThread, op harness.Op) {
 	}
 }
 
+// unusedProcess returns a number that is higher than that of any process so far.
+func (s *scheduler) unusedProcess() (process int) {
+	for _, th := range s.threads {
+		process = max(process, th.process+1)
+	}
+	return process
+}
+
 // inFlight yields the requests that have not ended.
 func (s *scheduler) inFlight(yield func(*workerRequest) bool) {
 	for t := range s.threads {

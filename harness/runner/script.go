@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,7 +15,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
-	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/calls"
 	"cartwheel/internal/panics"
 )
@@ -33,22 +31,20 @@ type Driver struct {
 	ctx      context.Context // the run's context, as for a worker
 	planning chan struct{}   // the lock of rand and of the [faultPlanner]
 	rand     *rand.Rand
+	clients  *directClients
 
-	mu        sync.Mutex
-	idle      map[harness.NodeID][]*clientThread
-	processes int // how many process numbers are taken
-	usedKeys  keySet
-	outcome   script.Outcome
-	faults    []harness.Fault
-	heals     map[string]func() // by the id of each active fault
-	err       error
+	mu      sync.Mutex
+	outcome script.Outcome
+	faults  []harness.Fault
+	heals   map[string]func(harness.ChangeOutcome) // by the id of each active fault
+	err     error
 }
 
 // runScript is the load phase of a run with a script.
 func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 	d := &Driver{
 		load: r, ctx: ctx, planning: make(chan struct{}, 1), rand: RandomStream(r.opts.Seed, "schedule"),
-		idle: make(map[harness.NodeID][]*clientThread), heals: make(map[string]func()),
+		clients: r.newDirectClients(ctx, 0), heals: make(map[string]func(harness.ChangeOutcome)),
 		outcome: script.Outcome{LastOp: -1},
 	}
 
@@ -65,13 +61,12 @@ func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 
 	d.healAll()
 	stopSampling()
-	for _, n := range slices.Sorted(maps.Keys(d.idle)) {
-		for _, th := range d.idle[n] {
-			th.worker.closeClient()
-		}
+	r.keys = d.clients.usedKeys.list()
+	if d.Err() == nil {
+		r.readBeforeRepair(d.clients)
 	}
+	d.clients.close()
 
-	r.keys = d.usedKeys.list()
 	d.recordOutcome()
 	return r.loadSummary, errors.Join(d.Err(), d.recordPlan())
 }
@@ -120,15 +115,13 @@ func (d *Driver) Do(op harness.Op) harness.Op {
 		reader, unlock := d.load.lockCopyReader(d.ctx, op.Node)
 		op = reader.read(op, false)
 		unlock()
+		d.clients.noteKey(op.Key)
 	} else {
-		op = d.sendAsClient(op)
+		op = d.clients.send(op)
 	}
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if op.Key != "" {
-		d.usedKeys.add(op.Key)
-	}
 	d.outcome.LastOp, d.load.hadScans = op.Index, d.load.hadScans || op.Page != nil
 	return op
 }
@@ -150,43 +143,6 @@ func (d *Driver) checkRequest(op harness.Op) error {
 		return fmt.Errorf("the store's client cannot do %s", function)
 	}
 	return nil
-}
-
-func (d *Driver) sendAsClient(op harness.Op) harness.Op {
-	th := d.takeClient(op.Node)
-	op.Process, op.Kind = th.process, harness.Invoke
-	out := th.worker.execute(d.appendLine(op))
-	if out.problem != "" {
-		d.load.recordProblem(doubt.Other, "%s", out.problem)
-	}
-
-	op = d.appendLine(out.op)
-	d.load.progress.countCompletion(op.Kind)
-	d.load.sampleWrite(op)
-	if op.Kind == harness.Info { // its process ends here
-		th.worker.closeClient()
-		return op
-	}
-
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.idle[op.Node] = append(d.idle[op.Node], th)
-	return op
-}
-
-// takeClient returns an idle client of a node, or else a new one.
-func (d *Driver) takeClient(n harness.NodeID) *clientThread {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if idle := d.idle[n]; len(idle) > 0 {
-		d.idle[n] = idle[:len(idle)-1]
-		return idle[len(idle)-1]
-	}
-
-	th := &clientThread{process: d.processes}
-	th.worker = &worker{run: d.load.runState, ctx: d.ctx, node: n}
-	d.processes++
-	return th
 }
 
 // Abortf records a mistake in the script, see [Driver.Err]. It returns the first reason why the
@@ -221,7 +177,7 @@ func (d *Driver) recordPlan() error {
 
 	rec := d.load.recording
 	rec.Plan.Nemesis = cmp.Or(strings.Join(kinds, ","), "none")
-	rec.Plan.Time, rec.Plan.Concurrency = d.load.now(), max(1, d.processes)
+	rec.Plan.Time, rec.Plan.Concurrency = d.load.now(), max(1, d.clients.processes)
 	return d.load.replaceSchedule(faultsOrEmpty(d.faults))
 }
 

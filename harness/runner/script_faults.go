@@ -43,39 +43,107 @@ func (d *Driver) ActiveFaults() []harness.Fault {
 }
 
 // Inject injects and verifies a fault, which needs no id and no times. The fault lasts until heal is
-// called or the script ends.
+// called or the script ends. A change of members then stays, because only heal undoes it.
+//
+// If a change [harness.Fault.Stays], Inject returns as soon as the change is under way. Its heal
+// then only waits for the end of the change.
 func (d *Driver) Inject(f harness.Fault) (heal func()) {
+	earlier := d.ActiveFaults()
+	in, ok := d.admit(f)
+	switch {
+	case !ok:
+		return func() {}
+	case f.Stays():
+		in.beginChange(earlier)
+		in.progress.awaitBeginning(d.ctx)
+		return in.awaitChangeEnd
+	case f.CanStay() && d.load.opts.Recovery == Observed:
+		in.beginChange(earlier)
+		in.awaitAcceptance()
+	default:
+		in.run()
+	}
+	return in.heal
+}
+
+// A scriptInjection is a fault that the script may inject.
+type scriptInjection struct {
+	*Driver
+	fault    harness.Fault
+	index    int // in the driver's faults
+	evidence harness.Evidence
+	injected chan struct{}
+	isHealed atomic.Bool
+	progress *changeProgress // nil unless the injection has a goroutine of its own
+}
+
+// admit checks a fault, and adds it to the active ones. The caller must then run the injection.
+func (d *Driver) admit(f harness.Fault) (_ *scriptInjection, ok bool) {
 	if err := d.checkFault(f); err != nil {
 		_ = d.Abortf("%w", err)
-		return func() {}
+		return nil, false
 	}
-
-	r := d.load
-	r.completeFault(&f)
-	var e harness.Evidence
-	var healed atomic.Bool
+	d.load.completeFault(&f)
 
 	d.mu.Lock()
-	i := len(d.faults)
-	f.ID, f.Start, f.Stop = fmt.Sprint("f", i+1), r.now(), r.now()
-	heal = func() {
-		if later := d.laterMemberChange(f); later != "" && !healed.Load() {
-			_ = d.Abortf("changes of the members are undone in reverse order: undo %s before %s", later, f.ID)
-		} else if !healed.Swap(true) {
-			d.heal(i, f, &e)
-		}
-	}
-	d.faults, d.heals[f.ID] = append(d.faults, f), heal
-	d.mu.Unlock()
+	defer d.mu.Unlock()
+	f.ID, f.Start, f.Stop, f.Then = fmt.Sprint("f", len(d.faults)+1), d.load.now(), d.load.now(), ""
+	in := &scriptInjection{Driver: d, fault: f, index: len(d.faults), injected: make(chan struct{})}
+	d.faults, d.heals[f.ID] = append(d.faults, f), in.end
+	return in, true
+}
 
-	d.runFaultAction(f, timeline.Inject, &e, func() (err error) {
-		ctx, cancel := context.WithTimeout(d.ctx, r.opts.FaultLimit)
+func (in *scriptInjection) run() {
+	defer close(in.injected)
+	r := in.load
+	in.runFaultAction(in.fault, timeline.Inject, &in.evidence, func() (err error) {
+		ctx, cancel := context.WithTimeout(in.ctx, r.opts.FaultLimit)
 		defer cancel()
-		e, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
+		in.evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, in.fault, r.now)
 		return err
 	})
-	r.progress.addActiveFault(f)
-	return heal
+	r.progress.addActiveFault(in.fault)
+}
+
+// heal heals the fault on the script's request.
+func (in *scriptInjection) heal() {
+	if later := in.laterMemberChange(in.fault); later != "" && !in.isHealed.Load() {
+		_ = in.Abortf("changes of the members are undone in reverse order: undo %s before %s", later, in.fault.ID)
+		return
+	}
+	in.end(harness.ChangeIsUndone)
+}
+
+// end heals the fault, unless that has been done. Only a change of members has an outcome.
+func (in *scriptInjection) end(outcome harness.ChangeOutcome) {
+	if in.isHealed.Swap(true) {
+		return
+	}
+	<-in.injected
+
+	r, f, e := in.load, in.fault, &in.evidence
+	if in.progress != nil {
+		e.ChangeEnded = in.progress.ended.time()
+	}
+	if f.CanStay() {
+		f.Then = outcome
+		r.settleOutcome(&f, *e)
+	}
+
+	stop := r.now()
+	in.runFaultAction(f, timeline.Heal, e, func() error {
+		err := r.healFault(in.ctx, f, e, 0)
+		if restarting := nodesToAwait(f, in.ActiveFaults()); err == nil && len(restarting) > 0 {
+			r.awaitRestartedNodes(in.ctx, f, e, restarting)
+		}
+		return err
+	})
+	r.reportHealAndResample(f, *e)
+
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.faults[in.index].Stop, in.faults[in.index].Then = stop, f.Then
+	delete(in.heals, f.ID)
 }
 
 // exclusiveEffects are those of the kinds whose nemesis waits for the end of its previous fault.
@@ -94,7 +162,7 @@ func (d *Driver) checkFault(f harness.Fault) error {
 	for _, active := range d.ActiveFaults() {
 		switch {
 		case active.Kind != f.Kind || !f.Does(exclusiveEffects):
-		case !isPlainMemberChange(active) || !isPlainMemberChange(f):
+		case !active.CanStay() || !f.CanStay():
 			return fmt.Errorf("only one %s fault can be active: heal %s first", f.Kind, active.ID)
 		case slices.ContainsFunc(f.Nodes, active.Affects):
 			return fmt.Errorf("%s has already removed %s from the store", active.ID, active.Nodes[0])
@@ -110,11 +178,6 @@ func (d *Driver) checkFault(f harness.Fault) error {
 	return planner.Allow(d.load.opts.Cluster, f)
 }
 
-// isPlainMemberChange reports whether a fault is a change that further ones may follow.
-func isPlainMemberChange(f harness.Fault) bool {
-	return f.Does(harness.ChangesMembers) && slices.Contains([]string{"join", "leave", "replace"}, f.Name)
-}
-
 // laterMemberChange returns the id of an active change of the members that builds on f, or "".
 func (d *Driver) laterMemberChange(f harness.Fault) string {
 	for _, active := range slices.Backward(d.ActiveFaults()) {
@@ -126,24 +189,6 @@ func (d *Driver) laterMemberChange(f harness.Fault) string {
 		}
 	}
 	return ""
-}
-
-// heal heals f, the i-th fault of the script.
-func (d *Driver) heal(i int, f harness.Fault, e *harness.Evidence) {
-	r, stop := d.load, d.load.now()
-	d.runFaultAction(f, timeline.Heal, e, func() error {
-		err := r.healFault(d.ctx, f, e, 0)
-		if restarting := nodesToAwait(f, d.ActiveFaults()); err == nil && len(restarting) > 0 {
-			r.awaitRestartedNodes(d.ctx, f, e, restarting)
-		}
-		return err
-	})
-	r.reportHealAndResample(f, *e)
-
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.faults[i].Stop = stop
-	delete(d.heals, f.ID)
 }
 
 func (d *Driver) runFaultAction(f harness.Fault, action string, e *harness.Evidence, do func() error) {
@@ -163,11 +208,11 @@ func (d *Driver) healAll() {
 		func(harness.Fault) bool { return true },
 	} {
 		due := slices.DeleteFunc(d.ActiveFaults(), func(f harness.Fault) bool { return !isDue(f) })
-		if slices.ContainsFunc(due, isPlainMemberChange) {
+		if slices.ContainsFunc(due, harness.Fault.CanStay) {
 			slices.Reverse(due)
 		}
 		for _, f := range due {
-			d.heals[f.ID]()
+			d.heals[f.ID](harness.ChangeStays)
 		}
 	}
 }

@@ -42,19 +42,6 @@ func finderOfRole(t harness.Target, name string) (harness.RoleFinder, bool) {
 	return finder, ok
 }
 
-// View returns what a node knows of the store's members.
-func (d *Driver) View(n harness.NodeID) (harness.MemberView, error) {
-	o := d.load.opts
-	store, ok := o.Target.(harness.MemberChanger)
-	if !ok {
-		return harness.MemberView{}, d.Abortf("%s cannot name its members", o.Target.Name())
-	}
-
-	ctx, cancel := context.WithTimeout(d.ctx, o.FaultLimit)
-	defer cancel()
-	return store.View(ctx, o.Cluster, n)
-}
-
 // CountLogged returns how often a node has logged an event of the target file. The reference store
 // has no such file, so its events are any text.
 func (d *Driver) CountLogged(n harness.NodeID, event string) (count int, err error) {

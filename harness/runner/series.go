@@ -24,7 +24,9 @@ type Series struct {
 	observedUntil time.Time // up to when the nodes' logs and processes have been checked
 	earlierRuns   final.EarlierRuns
 	impaired      bool
-	prefilledKeys int64 // keys, see [startPhase.writeFillerKeys]
+	hasHadFaults  bool
+	undoChanges   func(context.Context) error // nil: the cluster has its initial members
+	prefilledKeys int64                       // keys, see [startPhase.writeFillerKeys]
 
 	mu             sync.Mutex               // guards longestChanges, which the faults of a run use
 	longestChanges map[string]time.Duration // the longest that each membership change took to complete
@@ -73,6 +75,31 @@ func (r *runState) noteImpairedNodes() {
 			r.opts.Series.impaired = true
 		}
 	}
+}
+
+// noteEndOfRun remembers what a run has left behind on the nodes. The series may be nil.
+func (s *Series) noteEndOfRun(r *runState) {
+	if s == nil {
+		return
+	}
+	s.hasHadFaults = s.hasHadFaults || len(r.faultLines.all()) > 0
+	if len(r.standing.all()) > 0 && s.cluster != nil {
+		s.undoChanges = r.undoStandingChanges
+	}
+}
+
+// RestoreMembers undoes the changes of members that the last run has left standing. It must precede
+// the next run. After an error, that run needs new nodes.
+func (s *Series) RestoreMembers(ctx context.Context) error {
+	undo := s.undoChanges
+	if undo == nil {
+		return nil
+	}
+
+	s.undoChanges = nil
+	err := undo(ctx)
+	s.observedUntil = time.Now() // the nodes that it has stopped have not crashed
+	return err
 }
 
 // Stop stops the cluster, if one is running, and forgets the earlier runs. An error is

@@ -47,7 +47,7 @@ func (r *loadPhase) startCrashRestarter(ctx context.Context) (stop func()) {
 	}
 
 	s := &crashRestarter{loadPhase: r, killer: killer, failedStarts: map[harness.NodeID]*atomic.Int32{}}
-	for _, n := range r.nodes {
+	for _, n := range r.allClientNodes() {
 		s.failedStarts[n] = new(atomic.Int32)
 	}
 
@@ -141,7 +141,7 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 	return slices.ContainsFunc(faults, func(w timeline.Window) bool {
 		f := w.Fault
 		if w.Healed != timeline.Forever {
-			return f.Does(harness.ChangesMembers) && w.HealFailed
+			return f.Does(harness.ChangesMembers) && w.HealFailed || f.Stays() && f.Removes(n)
 		}
 		return slices.Contains(f.Nodes, n) && f.Does(harness.MayRestart|harness.FreezesNodes) ||
 			f.Does(harness.RunsUserCode)

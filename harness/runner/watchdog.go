@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/runner/final"
+	"cartwheel/nemesis"
 )
 
 // ErrStalled reports that a run was aborted because it made no progress, or because it exceeded the
@@ -147,8 +148,8 @@ func (r watchdog) maxOperationGap() time.Duration {
 	if r.opts.Script != nil { // it may sleep
 		return r.opts.Time
 	}
-	if r.opts.Episode != nil { // it waits until the store has detected a fault
-		return 2 * r.opts.Workload.Terms.TimeLimits.Notice
+	if r.opts.Episode != nil { // it waits until the store has detected a fault, or collected tombstones
+		return 2*r.opts.Workload.Terms.TimeLimits.Notice + nemesis.TombstoneLifetimeMax
 	}
 	if r.opts.Rate == 0 {
 		return 0

@@ -58,7 +58,7 @@ func (c *Cluster) kindOnCluster(kind string) string {
 }
 
 // InjectFault injects a fault with exact parameters, as in a run's schedule.json. The fault needs no
-// id and no times.
+// id and no times. A change of members whose Then is "stay" behaves as in [Cluster.BeginJoin].
 func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 	s := c.session
 	if f.Role != nil && len(f.Nodes) == 0 {
@@ -144,46 +144,4 @@ func (c *Cluster) RunHook(name string, nodes ...harness.NodeID) {
 		}
 		c.Inject(nemesis.OperatorKind+"="+name, n)()
 	}
-}
-
-// Join adds a new node to the store. Data may still be moving afterwards, see [Cluster.Settled].
-func (c *Cluster) Join() (added harness.NodeID, undo func()) {
-	f := c.draw("membership=join", nil)
-	return f.Spare, c.InjectFault(f)
-}
-
-// Leave removes a node gracefully. undo lets it join again, with an empty disk.
-func (c *Cluster) Leave(n harness.NodeID) (undo func()) { return c.Inject("membership=leave", n) }
-
-// Settled returns an error unless all running members know the current members, and have no data
-// left to move.
-func (c *Cluster) Settled() (err error) {
-	s := c.session
-	members := slices.DeleteFunc(slices.Sorted(slices.Values(c.Nodes())), s.isRemoved)
-	for _, n := range c.runningMembers() {
-		var view harness.MemberView
-		s.call("view "+string(n), func() { view, err = s.driver.View(n) })
-
-		switch {
-		case err != nil:
-			return err
-		case !slices.Equal(view.Members, members):
-			return fmt.Errorf("%s knows the members %v, not %v", n, view.Members, members)
-		case !view.Settled:
-			return fmt.Errorf("%s has data to move", n)
-		}
-	}
-	return nil
-}
-
-func (c *Cluster) runningMembers() []harness.NodeID {
-	return slices.DeleteFunc(c.Nodes(), func(n harness.NodeID) bool { return c.session.whyUnavailable(n, false) != "" })
-}
-
-// isRemoved reports whether an active fault has let a node leave, or has replaced it.
-func (s *Session) isRemoved(n harness.NodeID) bool {
-	return slices.ContainsFunc(s.driver.ActiveFaults(), func(f harness.Fault) bool {
-		return f.Does(harness.ChangesMembers) && slices.Contains(f.Nodes, n) &&
-			(f.Spare != "" || strings.HasSuffix(f.Name, "leave"))
-	})
 }

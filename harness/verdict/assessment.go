@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
@@ -45,7 +46,7 @@ func Assess(
 	outcome, scripted := script.OutcomeOf(a.outline)
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
-		w.Checkers = script.WithChecker(w.Checkers, a.outline)
+		w.Checkers = withRedundancyChecker(script.WithChecker(w.Checkers, a.outline), p)
 	}
 
 	if malformedErr != nil { // checkers would report nonsense
@@ -71,7 +72,7 @@ func Assess(
 	a.assessCoverage(w.Events, h)
 	if scripted {
 		a.excuseUnexercised()
-	} else if isWholeRun {
+	} else if isWholeRun && !redundancy.IsEpisode(p.Episode) { // its faults end as soon as the store serves
 		a.validRemarks = shortFaultRemarks(a.Result)
 	}
 	preliminary := a.Decide()
@@ -113,6 +114,7 @@ func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.Histor
 	for i := range findings {
 		cause.AttributeToOtherKeys(&findings[i], h)
 	}
+	cause.AddSharedFacts(all.Findings, h, a.Plan.Terms.Replication)
 	evidence.AddTables(all, h.Excerpt(all.Findings...))
 }
 

@@ -6,6 +6,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/redundancy"
 )
 
 // WithCopiesChecker adds the check of local copies, if the run has sampled them or a claim needs
@@ -37,4 +38,12 @@ func withEarlierRunsChecker(checkers []harness.Checker, h []harness.Op) []harnes
 		return checkers
 	}
 	return append(slices.Clip(checkers), property.EarlierRunsChecker())
+}
+
+// withRedundancyChecker adds the checker of redundancy to the run of that episode.
+func withRedundancyChecker(checkers []harness.Checker, p harness.Plan) []harness.Checker {
+	if !redundancy.IsEpisode(p.Episode) {
+		return checkers
+	}
+	return append(slices.Clip(checkers), redundancy.Checker(p))
 }

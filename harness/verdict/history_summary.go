@@ -72,6 +72,7 @@ func faultRecords(h *batch.History) []harness.FaultRecord {
 		}
 		if op.Evidence != nil {
 			records[i].Evidence, records[i].Fault.Point = *op.Evidence, op.Fault.Point
+			records[i].Fault.Then = op.Fault.Then
 		}
 	}
 

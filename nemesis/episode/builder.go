@@ -12,7 +12,10 @@ import (
 type builder struct {
 	variant
 	steps      []plannedStep
-	separation *plannedFault // the first fault, while it is active
+	separation *plannedFault // the first fault, while it separates nodes
+	change     *plannedFault // a change of members, until it is healed
+	isChanging bool          // the end of that change has yet to be awaited
+	hook       *plannedFault // until it is healed
 }
 
 // A plannedStep is a [Step] whose fault has no nodes yet.
@@ -35,19 +38,26 @@ func buildSteps(v variant) []plannedStep {
 	case v.first.isBrief:
 		b.separation = b.inject(harness.Fault{Kind: v.first.kind}, side)
 		b.send(briefRound)
-	case v.first.kind != "":
+	case v.first.separates():
 		b.separation = b.inject(harness.Fault{Kind: v.first.kind}, side)
 		b.send(earlyRound)
 		b.awaitDetection()
 		b.send(faultRound)
+		if v.isAfter {
+			b.reconnect()
+		}
+	case v.first.changesMembers():
+		b.beginWithChange()
+	case v.first.kind == nemesis.OperatorKind:
+		b.beginWithHook()
 	}
 
-	if v.isAfterHeal {
-		b.reconnect()
-	}
-	v.second.add(b, v.second.nodes)
+	v.second.add(b, v.nodes)
 	b.reconnect()
+	b.awaitChangeEnd()
+	b.endHook()
 	b.sendUnlessQuiet(healedRound)
+	b.confirmChange()
 	b.awaitDetection() // repair begins only then, and until then the final reads would be wasted
 	return b.steps
 }
@@ -72,7 +82,7 @@ func (b *builder) inject(f harness.Fault, nodes group) *plannedFault {
 	if nodes == side {
 		nodes = b.first.side
 	}
-	if f.Name == "" {
+	if f.Name == "" && f.Kind != nemesis.OperatorKind { // the store names its hooks
 		f.Name = nodes.faultName(f.Kind, b.first.side)
 	}
 
@@ -105,13 +115,25 @@ func (b *builder) sendAfterRestart() {
 
 // separateAgain repeats the first fault. The same nodes first get the time to hand off their hints.
 // Other nodes are hit at once, while the first are still behind.
-func (b *builder) separateAgain(nodes group) {
-	if nodes == side {
+func separateAgain(nodes group) func(*builder, group) {
+	return func(b *builder, _ group) {
+		if nodes == side {
+			b.awaitDetection()
+		}
+		b.separation = b.inject(harness.Fault{Kind: b.first.kind}, nodes)
 		b.awaitDetection()
+		b.sendUnlessQuiet(faultRound)
 	}
-	b.separation = b.inject(harness.Fault{Kind: b.first.kind}, nodes)
-	b.awaitDetection()
-	b.sendUnlessQuiet(faultRound)
+}
+
+// separate lets nodes miss writes, after the others have detected their absence.
+func separate(kind string) func(*builder, group) {
+	return func(b *builder, nodes group) {
+		fault := b.inject(harness.Fault{Kind: kind}, nodes)
+		b.awaitDetection()
+		b.send(faultRound)
+		b.heal(fault)
+	}
 }
 
 func restart(kind string) func(*builder, group) {
@@ -124,7 +146,7 @@ func restart(kind string) func(*builder, group) {
 func startSkewed(offset time.Duration) func(*builder, group) {
 	return func(b *builder, nodes group) {
 		skew := b.inject(harness.Fault{Kind: nemesis.ClockKind, Name: "bump", Skew: &harness.Skew{Offset: offset}}, nodes)
-		if b.separation == nil || b.first.kind != nemesis.KillKind {
+		if b.separation == nil || b.first.kind != nemesis.KillKind || !nodes.overlapsSide() {
 			b.heal(b.inject(harness.Fault{Kind: nemesis.KillKind}, nodes))
 		}
 
@@ -154,10 +176,16 @@ func (b *builder) failWrites(nodes group) {
 	b.heal(kill)
 }
 
-// fillDisks sends its last writes while the disks have room again, and the nodes have yet to restart.
+// fillDisks sends its last writes while the disks have room again, and the nodes have yet to
+// restart. If they hold the hints for the side, the side stays away until then, so that hints
+// follow those that were cut short.
 func (b *builder) fillDisks(nodes group) {
 	disk := b.injectDiskFault(harness.DiskFull, harness.DiskFault{Full: true}, nodes)
-	b.useFaultyDisks()
+	if nodes.overlapsSide() {
+		b.useFaultyDisks()
+	} else {
+		b.send(faultRound)
+	}
 	b.heal(disk)
 	b.send(faultRound)
 }

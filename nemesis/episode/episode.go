@@ -20,8 +20,10 @@ type Episode struct {
 	Name     string // for --episode: "partition.restart-side.quiet"
 	Sentence string // what happens in it, without a capital and a full stop
 
-	side  group // of its first fault
-	steps []plannedStep
+	side    group // of its first fault
+	steps   []plannedStep
+	aspects []aspect
+	nemesis string
 }
 
 // An Action is what a [Step] does.
@@ -29,11 +31,15 @@ type Action int
 
 // The actions of steps.
 const (
-	Send           Action = iota // clients send a round of requests
-	Inject                       // the fault begins
-	Heal                         // it ends, and its nodes serve again
-	AwaitDetection               // the nodes get the time to detect the last injection or heal
+	Send            Action = iota // clients send a round of requests
+	Inject                        // the fault begins; a change of members or a hook is then under way
+	Heal                          // it ends, and its nodes serve again
+	AwaitDetection                // the nodes get the time to detect the last injection or heal
+	SendUntilEnd                  // clients send a round slowly, until all changes and hooks have ended
+	AwaitTombstones               // the store gets the time to collect its tombstones, if that is short
 )
+
+func (a Action) sends() bool { return a == Send || a == SendUntilEnd }
 
 // A Step begins when the step before it has ended, unless that step [Step.OverlapsNext].
 type Step struct {
@@ -50,26 +56,18 @@ func (s Step) OverlapsNext() bool {
 	return s.Action == Heal && s.Fault.Disk != nil && s.Fault.Disk.Full
 }
 
-// rowsPerVariant says how the combinations of different second faults interleave: the next
-// combination of a second fault is as likely as the same combination so many rows further down.
-const rowsPerVariant = 12
-
 var allEpisodes = sync.OnceValue(func() (all []Episode) {
-	ranks := map[string]int{}
-	for row, second := range secondFaults {
-		for i, v := range variantsOf(second) {
-			all = append(all, Episode{v.name(), v.sentence(), v.first.side, buildSteps(v)})
-			ranks[v.name()] = row + i*rowsPerVariant
-		}
+	aspects := aspectTable{}
+	for _, v := range possibleVariants() {
+		steps := buildSteps(v)
+		all = append(all, Episode{v.name(), v.sentence(), v.first.side, steps, aspects.aspectsOf(v), nemesisOf(steps)})
 	}
-
-	slices.SortStableFunc(all, func(a, b Episode) int { return ranks[a.Name] - ranks[b.Name] })
 	return all
 })
 
-// All returns the episodes for a cluster with so many nodes that hold data, the likeliest to find a
-// bug first. It leaves out those that equal an earlier one, as when a minority is a single node.
-// The caller must not change the list.
+// All returns the episodes for a cluster with so many nodes that hold data. It leaves out those
+// that equal an earlier one, as when a minority is a single node. The caller must not change the
+// list.
 func All(dataNodes int) []Episode {
 	switch {
 	case dataNodes < NodesMin:
@@ -88,7 +86,7 @@ var episodesOfSmallClusters = sync.OnceValue(func() (distinct []Episode) {
 		for _, s := range e.steps {
 			fmt.Fprint(&steps, s.action, s.round)
 			if f := s.fault; f != nil {
-				fmt.Fprint(&steps, f.Kind, f.Disk, f.Skew, f.nodes.of(nodes, e.side))
+				fmt.Fprint(&steps, f.Kind, f.Name == replaceName, f.Then, f.Disk, f.Skew, f.nodes.of(nodes, e.side))
 			}
 		}
 
@@ -101,19 +99,22 @@ var episodesOfSmallClusters = sync.OnceValue(func() (distinct []Episode) {
 
 // Find returns the episode with a name.
 func Find(name string) (Episode, error) {
-	all := allEpisodes()
-	if i := slices.IndexFunc(all, func(e Episode) bool { return e.Name == name }); i >= 0 {
-		return all[i], nil
+	for _, all := range [][]Episode{redundancyChecks, allEpisodes()} {
+		if i := slices.IndexFunc(all, func(e Episode) bool { return e.Name == name }); i >= 0 {
+			return all[i], nil
+		}
 	}
 	return Episode{}, fmt.Errorf("there is no episode %q; docs/reference/EPISODES.md explains names such as %s",
-		name, all[0].Name)
+		name, "partition.returns")
 }
 
 // Nemesis returns the episode's faults as --nemesis takes them.
-func (e Episode) Nemesis() string {
+func (e Episode) Nemesis() string { return e.nemesis }
+
+func nemesisOf(steps []plannedStep) string {
 	var kinds []string
 	names := map[string][]string{}
-	for _, s := range e.steps {
+	for _, s := range steps {
 		if s.action != Inject || slices.Contains(names[s.fault.Kind], s.fault.Name) {
 			continue
 		}
@@ -124,7 +125,7 @@ func (e Episode) Nemesis() string {
 	}
 
 	for i, kind := range kinds {
-		kinds[i] += "=" + strings.Join(names[kind], "+")
+		kinds[i] = strings.TrimSuffix(kind+"="+strings.Join(names[kind], "+"), "=")
 	}
 	return strings.Join(kinds, ",")
 }
@@ -133,8 +134,12 @@ func (e Episode) Nemesis() string {
 func (e Episode) KillsDifferentNodes() bool {
 	killed := map[group]bool{}
 	for _, s := range e.steps {
-		if s.action == Inject && s.fault.EndsProcesses() {
+		switch {
+		case s.action != Inject:
+		case s.fault.EndsProcesses():
 			killed[s.fault.nodes] = true
+		case s.fault.Name == replaceName:
+			killed[noNodes] = true // afterwards its node is in no group
 		}
 	}
 	return len(killed) > 1
@@ -144,22 +149,39 @@ func (e Episode) KillsDifferentNodes() bool {
 func plannedTime(i int) time.Duration { return time.Duration(i) * time.Second }
 
 // Length returns the time within which the episode's schedule lies. A run may take more, or less.
-func (e Episode) Length() time.Duration { return plannedTime(len(e.steps)) }
+func (e Episode) Length() time.Duration {
+	if e.ChecksRedundancy() {
+		return redundancyCheckLength
+	}
+	return plannedTime(len(e.steps))
+}
 
 // Rounds returns the episode's rounds of requests, in order.
 func (e Episode) Rounds() (rounds []harness.Round) {
 	for _, s := range e.steps {
-		if s.action == Send {
+		if s.action.sends() {
 			rounds = append(rounds, s.round)
 		}
 	}
 	return rounds
 }
 
+// Choices are what a run chooses for its episode.
+type Choices struct {
+	Seed   uint64           // chooses the nodes, and the hook
+	Owners []harness.NodeID // of any one key; nil if they are not known
+	Hooks  []string         // of the store
+}
+
 // Schedule returns the episode's faults for a cluster with at least [NodesMin] nodes that hold data.
-// The seed chooses the nodes. owners are those of any one key, or nil if they are not known.
-func (e Episode) Schedule(c harness.Cluster, seed uint64, owners []harness.NodeID) (faults []harness.Fault) {
-	nodes := orderNodes(DataNodes(c.Nodes(), harness.LayoutOf(c)), seed, owners)
+func (e Episode) Schedule(c harness.Cluster, choices Choices) (faults []harness.Fault) {
+	layout := harness.LayoutOf(c)
+	if e.ChecksRedundancy() {
+		return e.redundancySchedule(c.Nodes(), layout)
+	}
+
+	machines := c.Nodes()
+	nodes := orderNodes(DataNodes(machines, layout), choices.Seed, choices.Owners)
 	for i, s := range e.steps {
 		if s.action != Inject {
 			continue
@@ -168,15 +190,31 @@ func (e Episode) Schedule(c harness.Cluster, seed uint64, owners []harness.NodeI
 		f := s.fault.Fault
 		healed := slices.IndexFunc(e.steps, func(o plannedStep) bool { return o.action == Heal && o.fault == s.fault })
 		f.Start, f.Stop, f.Nodes = plannedTime(i), plannedTime(healed), s.fault.nodes.of(nodes, e.side)
-		if f.Does(harness.BlocksLinks) {
-			f.Links = grudge.LinksAcross(c.Nodes(), f.Nodes)
-		}
-		if f.Disk != nil {
+		switch {
+		case f.Does(harness.BlocksLinks):
+			f.Links = grudge.LinksAcross(machines, f.Nodes)
+		case f.Disk != nil:
 			f.Disk = new(nemesis.DiskFaultOn(c, f.Name, *f.Disk))
+		case f.Does(harness.RunsTask):
+			chooseHook(&f, choices, layout.ClientNodes(machines))
+		case f.CanStay() && f.Name != leaveName:
+			f.Spare = harness.NodeID(fmt.Sprint("n", len(machines)+1))
+			machines = append(machines, f.Spare)
+			nodes = slices.Insert(slices.DeleteFunc(nodes, f.Removes), 0, f.Spare) // the new node is the side
 		}
 		faults = append(faults, f)
 	}
 	return schedule.Merge(faults)
+}
+
+// chooseHook names the hook of a fault. Hooks run on the nodes that serve clients.
+func chooseHook(f *harness.Fault, choices Choices, clientNodes []harness.NodeID) {
+	if len(choices.Hooks) > 0 { // otherwise the nemesis refuses the run
+		f.Name = choices.Hooks[choices.Seed%uint64(len(choices.Hooks))]
+	}
+	if !slices.Contains(clientNodes, f.Nodes[0]) {
+		f.Nodes = clientNodes[:1]
+	}
 }
 
 // Steps returns the steps of a run that has these faults in place of the episode's own.
@@ -190,7 +228,7 @@ func (e Episode) Steps(faults []harness.Fault) (steps []Step) {
 		if s.fault == nil {
 			steps = append(steps, Step{Action: s.action, Round: rounds, at: plannedTime(i)})
 		}
-		if s.action == Send {
+		if s.action.sends() {
 			rounds++
 		}
 	}
@@ -201,14 +239,15 @@ func (e Episode) Steps(faults []harness.Fault) (steps []Step) {
 
 // SentenceFor says what happens in a run that has these faults in place of the episode's own.
 func (e Episode) SentenceFor(faults []harness.Fault) string {
-	isAsPlanned := slices.EqualFunc(e.Steps(faults), e.steps, func(s Step, planned plannedStep) bool {
+	isAsPlanned := func(s Step, planned plannedStep) bool {
 		if planned.fault == nil || s.Action != planned.action {
 			return s.Action == planned.action
 		}
 		got, want := s.Fault, planned.fault
-		return got.Kind == want.Kind && got.Name == want.Name && reflect.DeepEqual(got.Skew, want.Skew)
-	})
-	if !isAsPlanned {
+		return got.Kind == want.Kind && got.Name == cmp.Or(want.Name, got.Name) && got.Then == want.Then &&
+			reflect.DeepEqual(got.Skew, want.Skew)
+	}
+	if !e.ChecksRedundancy() && !slices.EqualFunc(e.Steps(faults), e.steps, isAsPlanned) {
 		return "the requests of the episode " + e.Name + ", with another schedule of faults"
 	}
 	return e.Sentence

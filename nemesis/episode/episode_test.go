@@ -1,7 +1,9 @@
 package episode
 
 import (
+	"crypto/sha256"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/finding/story"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -21,8 +24,12 @@ func describeSteps(steps []Step) string {
 			words = append(words, "requests")
 		case AwaitDetection:
 			words = append(words, "wait")
+		case SendUntilEnd:
+			words = append(words, "requests until the end")
+		case AwaitTombstones:
+			words = append(words, "wait for tombstones")
 		case Inject:
-			words = append(words, fmt.Sprintf("%s=%s %v", f.Kind, f.Name, f.Nodes))
+			words = append(words, fmt.Sprintf("%s=%s %v", f.Kind, f.Name, f.Nodes)+story.With(" +", string(f.Spare)))
 		case Heal:
 			words = append(words, "heal "+f.Kind)
 		}
@@ -30,16 +37,16 @@ func describeSteps(steps []Step) string {
 	return strings.Join(words, ", ")
 }
 
-func TestScriptOfTheLikeliestEpisodes(t *testing.T) {
-	datadriven.RunTest(t, "testdata/likeliest.txt", func(t *testing.T, d *datadriven.TestData) string {
+func TestScriptOfTheFirstEpisodes(t *testing.T) {
+	datadriven.RunTest(t, "testdata/first.txt", func(t *testing.T, d *datadriven.TestData) string {
 		var nodes, count int
 		d.ScanArgs(t, "nodes", &nodes)
 		d.ScanArgs(t, "count", &count)
 
 		all := All(nodes)
 		text := fmt.Sprintln(len(all), "episodes")
-		for _, e := range all[:count] {
-			steps := e.Steps(e.Schedule(fake.New(nodes), 0, nil))
+		for _, e := range inOrder(all, count) {
+			steps := e.Steps(e.Schedule(fake.New(nodes), Choices{Hooks: []string{"flush"}}))
 			text += fmt.Sprintf("%s: %s\n  %s\n", e.Name, e.Sentence, describeSteps(steps))
 		}
 		return text
@@ -50,7 +57,7 @@ func TestEveryEpisodeHasAValidScheduleOnAnyCluster(t *testing.T) {
 	for size := NodesMin; size <= 8; size++ {
 		c, sentences := fake.New(size), map[string]bool{}
 		for seed, e := range All(size) {
-			if err := schedule.Validate(e.Schedule(c, uint64(seed), nil), c.Nodes(), e.Length()); err != nil {
+			if err := schedule.Validate(e.Schedule(c, Choices{Seed: uint64(seed)}), c.Nodes(), e.Length()); err != nil {
 				t.Errorf("%s on %d nodes: %v", e.Name, size, err)
 			}
 			if found, err := Find(e.Name); err != nil || found.Sentence != e.Sentence || sentences[e.Sentence] {
@@ -65,18 +72,66 @@ func TestEveryEpisodeHasAValidScheduleOnAnyCluster(t *testing.T) {
 	}
 }
 
-func TestEveryRowOfTheTableHasItsLikeliestEpisode(t *testing.T) {
-	for _, second := range secondFaults {
-		if first := variantsOf(second)[0]; first.distanceFromLikeliest() != 0 {
-			t.Errorf("%q begins with %s, which its row does not name", second.name, first.name())
+// inOrder returns the first episodes that a hunt runs.
+func inOrder(all []Episode, count int) (order []Episode) {
+	candidates := make([]Candidate, len(all))
+	for i, e := range all {
+		candidates[i].Episode = e
+	}
+
+	for range count {
+		next := Next(candidates)
+		i := slices.IndexFunc(all, func(e Episode) bool { return e.Name == next.Name })
+		order, candidates[i].Runs, candidates[i].Turn = append(order, next), 1, 1
+	}
+	return order
+}
+
+func TestEveryKindHasItsTurnBeforeAnyHasASecond(t *testing.T) {
+	variants := map[string]variant{}
+	for _, v := range possibleVariants() {
+		variants[v.name()] = v
+	}
+
+	untried, seconds := map[string]bool{}, map[string]bool{}
+	for _, f := range firstFaults {
+		untried[f.kind] = true
+	}
+	for _, e := range inOrder(All(5), len(secondKinds)) {
+		v := variants[e.Name]
+		delete(untried, v.first.kind)
+		seconds[v.second.name] = true
+	}
+	if len(untried) > 0 || len(seconds) != len(secondKinds) {
+		t.Errorf("got no first fault of the kinds %v, and the second ones %v, want all", untried, seconds)
+	}
+}
+
+// Stored runs name their episodes. The checksum is that of the names and steps in the release
+// b0c447e.
+func TestReleasedNamesKeepTheirSteps(t *testing.T) {
+	names, err := os.ReadFile("testdata/released.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	steps := sha256.New()
+	for name := range strings.FieldsSeq(string(names)) {
+		e, err := Find(name)
+		if err != nil {
+			t.Fatal(err)
 		}
+		fmt.Fprintln(steps, name, describeSteps(e.Steps(e.Schedule(fake.New(5), Choices{}))), e.Rounds())
+	}
+	if got, want := fmt.Sprintf("%.8x", steps.Sum(nil)), "f1587ad4becbd4de"; got != want {
+		t.Errorf("got the checksum %s, want %s", got, want)
 	}
 }
 
 func TestMinorityIsLeftWithoutOwnersOfAKey(t *testing.T) {
 	e, _ := Find("partition.restart-side")
 	for seed := range uint64(5) {
-		for _, f := range e.Schedule(fake.New(5), seed, []harness.NodeID{"n1", "n3", "n4"}) {
+		for _, f := range e.Schedule(fake.New(5), Choices{Seed: seed, Owners: []harness.NodeID{"n1", "n3", "n4"}}) {
 			if want := []harness.NodeID{"n2", "n5"}; !slices.Equal(f.Nodes, want) {
 				t.Errorf("seed %d: the %s has the nodes %v, want %v", seed, f.Kind, f.Nodes, want)
 			}
@@ -86,7 +141,7 @@ func TestMinorityIsLeftWithoutOwnersOfAKey(t *testing.T) {
 
 func TestStepsKeepTheirOrderWithoutAFault(t *testing.T) {
 	e, _ := Find("partition.restart-side.quiet")
-	got := describeSteps(e.Steps(e.Schedule(fake.New(5), 0, nil)[1:]))
+	got := describeSteps(e.Steps(e.Schedule(fake.New(5), Choices{Hooks: []string{"flush"}})[1:]))
 	if want := "requests, requests, wait, requests, kill=minority [n1 n2], heal kill, wait"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -94,9 +149,9 @@ func TestStepsKeepTheirOrderWithoutAFault(t *testing.T) {
 
 func TestOnlyItsOwnFaultsGetTheSentenceOfAnEpisode(t *testing.T) {
 	other, _ := Find("kill.clock-behind")
-	otherFaults := other.Schedule(fake.New(5), 0, nil)
+	otherFaults := other.Schedule(fake.New(5), Choices{Hooks: []string{"flush"}})
 	for _, e := range All(5) {
-		own := e.Schedule(fake.New(5), 0, nil)
+		own := e.Schedule(fake.New(5), Choices{Hooks: []string{"flush"}})
 		if got := e.SentenceFor(own); got != e.Sentence {
 			t.Errorf("%s: got %q for its own faults, want %q", e.Name, got, e.Sentence)
 		}

@@ -27,6 +27,8 @@ const (
 // of returns the nodes of the group, sorted. firstSide is the group of the first fault.
 func (g group) of(nodes []harness.NodeID, firstSide group) []harness.NodeID {
 	switch g {
+	case noNodes:
+		nodes = nil
 	case oneNode:
 		nodes = nodes[:1]
 	case minority:
@@ -59,6 +61,11 @@ func (g group) faultName(kind string, firstSide group) string {
 		return "isolate"
 	}
 	return "one"
+}
+
+// sideName returns the word for a group in the name of a second fault.
+func (g group) sideName() string {
+	return map[group]string{oneNode: "side", side: "side", rest: "rest", otherNode: "other", allNodes: "all"}[g]
 }
 
 func (g group) overlapsSide() bool { return g == oneNode || g == side || g == allNodes }

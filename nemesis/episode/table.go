@@ -7,7 +7,8 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A firstFault separates some nodes, its side, from the others.
+// A firstFault separates some nodes from the others, changes the members, or runs a hook. The nodes
+// that it hits are its side. The side of a join or a replacement is the new node.
 type firstFault struct {
 	name string
 	kind string // empty: the episode has only its second fault
@@ -17,122 +18,118 @@ type firstFault struct {
 	begin, end string // clauses for the sentence of an episode
 }
 
-// firstFaults has the likeliest first. In a cluster with more nodes than replicas, a minority is
-// left with only fallback nodes for some keys.
+// The names of the changes of members, in episodes and for --nemesis.
+const joinName, leaveName, replaceName = "join", "leave", "replace"
+
+// firstFaults has a minority beside single nodes: in a cluster with more nodes than replicas, a
+// minority is left with only fallback nodes for some keys.
 var firstFaults = []firstFault{
-	{"partition", nemesis.PartitionKind, minority, false, "a minority is cut off", "the partition heals"},
 	{"kill", nemesis.KillKind, oneNode, false, "one node is killed", "it returns"},
+	{joinName, nemesis.MembershipKind, oneNode, false, "a node joins", "the join ends"},
+	{"partition", nemesis.PartitionKind, minority, false, "a minority is cut off", "the partition heals"},
 	{"pause", nemesis.PauseKind, oneNode, false, "one node is paused", "it resumes"},
+	{leaveName, nemesis.MembershipKind, oneNode, false, "a node leaves", "it has left"},
+	{replaceName, nemesis.MembershipKind, oneNode, false, "a node is replaced", "the replacement ends"},
+	{"hook", nemesis.OperatorKind, oneNode, false, "one node runs a hook", "the hook ends"},
 	{"isolate", nemesis.PartitionKind, oneNode, false, "one node is cut off", "the partition heals"},
 	{"kill-minority", nemesis.KillKind, minority, false, "a minority is killed", "it returns"},
+	{"pause-minority", nemesis.PauseKind, minority, false, "a minority is paused", "it resumes"},
 	{"brief-pause", nemesis.PauseKind, oneNode, true, "one node is paused for a second", ""},
 	{"brief-partition", nemesis.PartitionKind, minority, true, "a minority is cut off for a second", ""},
-	{"pause-minority", nemesis.PauseKind, minority, false, "a minority is paused", "it resumes"},
 	{side: minority},
 }
 
-// A secondFault happens within a first fault, right after it, or alone.
-type secondFault struct {
+func (f firstFault) changesMembers() bool { return f.kind == nemesis.MembershipKind }
+
+func (f firstFault) addsNode() bool { return f.name == joinName || f.name == replaceName }
+
+func (f firstFault) stopsSide() bool {
+	return f.kind == nemesis.KillKind || f.kind == nemesis.PauseKind
+}
+
+func (f firstFault) separates() bool { return f.stopsSide() || f.kind == nemesis.PartitionKind }
+
+// A secondKind is a kind of fault that happens within a first fault, right after it, or alone.
+type secondKind struct {
 	name string
-	// text is a clause for the sentence of an episode. SIDE and NODE stand for the groups of its nodes.
-	text  string
-	nodes group
-	add   func(*builder, group)
+	// The rest of a clause whose subject is one node, and several nodes. If the kind has no side,
+	// the first is a whole clause.
+	singular, plural string
+	sides            []group
+	add              func(*builder, group)
 
-	// Its likeliest episode has the first fault of this name, and is quiet or not.
-	likeliestFirst string
-	isQuietFirst   bool
-
-	followsHeal  bool // it cannot happen within the first fault
-	startsKilled bool // it can happen to a node that the first fault has killed
+	alsoFirst string // the kind of the first faults that do the same, if any
+	losesDisk bool
+	hitsDead  bool                  // it can happen to a node that the first fault has killed
+	follows   func(firstFault) bool // if set, it happens only after the end of these first faults
 }
 
-// secondFaults has the likeliest first. Each comment names a mistake that the row can show.
-var secondFaults = []secondFault{
-	// A fallback node reuses a version that it has handed off.
-	{
-		name: "returns", text: "that happens again", nodes: side, add: (*builder).separateAgain,
-		likeliestFirst: "partition", followsHeal: true,
-	},
-	// Hints are not loaded, or not delivered, after a restart.
-	{
-		name: "restart-side", text: "SIDE restarts", nodes: side, add: restart(nemesis.KillKind),
-		likeliestFirst: "partition", isQuietFirst: true,
-	},
-	// A write is acknowledged although no disk has it.
-	{
-		name: "write-errors-all", text: "all nodes fail every disk write until they restart", nodes: allNodes,
-		add: (*builder).failWrites,
-	},
-	// Generations or versions follow the wall clock.
-	{
-		name: "clock-behind", text: "NODE starts with its clock behind", nodes: oneNode, add: startSkewed(-clockOffset),
-		likeliestFirst: "kill", startsKilled: true,
-	},
-	// A late reply is taken for another, or hints lack deletes.
-	{add: func(*builder, group) {}, likeliestFirst: "pause"},
-	// A quorum relies on a replica that is behind.
-	{
-		name: "moves", text: "the same happens to other nodes", nodes: nextSide, add: (*builder).separateAgain,
-		likeliestFirst: "partition", followsHeal: true,
-	},
-	// Hints are not synced.
-	{
-		name: "power-all", text: "all nodes lose power", nodes: allNodes, add: restart(nemesis.PowerKind),
-		likeliestFirst: "partition", isQuietFirst: true,
-	},
-	// An empty node reuses its versions.
-	{name: "wipe-side", text: "NODE loses its disk", nodes: oneNode, add: (*builder).wipe, likeliestFirst: "partition"},
-	// The holders of hints forget whom they owe.
-	{
-		name: "restart-rest", text: "the other nodes restart", nodes: rest, add: restart(nemesis.KillKind),
-		likeliestFirst: "kill", isQuietFirst: true,
-	},
-	// A hint is dropped although its owner has not stored it.
-	{
-		name: "write-errors-side", text: "SIDE fails every disk write until a restart", nodes: side,
-		add: (*builder).failWrites, likeliestFirst: "isolate", isQuietFirst: true,
-	},
-	// A restored node reuses its versions, or brings deleted keys back.
-	{
-		name: "rollback-side", text: "NODE restarts on an earlier copy of its disk", nodes: oneNode,
-		add: (*builder).rollBack, likeliestFirst: "isolate",
-	},
-	// A record is appended after one that was cut short.
-	{
-		name: "full-side", text: "SIDE runs out of disk space", nodes: side, add: (*builder).fillDisks,
-		likeliestFirst: "partition",
-	},
+// The sides that a second fault can hit.
+var (
+	anySide    = []group{rest, side, allNodes, otherNode}
+	singleNode = []group{oneNode, otherNode}
+)
 
+// secondKinds has first the kinds that destroy state, and then those that only hold nodes up.
+var secondKinds = []secondKind{
 	{
-		name: "restart-all", text: "all nodes restart", nodes: allNodes, add: restart(nemesis.KillKind),
-		likeliestFirst: "partition",
+		name: "full", singular: "runs out of disk space", plural: "run out of disk space",
+		sides: anySide, add: (*builder).fillDisks,
+	},
+	{name: "restart", singular: "restarts", plural: "restart", sides: anySide, add: restart(nemesis.KillKind)},
+	{name: "power", singular: "loses power", plural: "lose power", sides: anySide, add: restart(nemesis.PowerKind)},
+	{
+		name: "write-errors", singular: "fails every disk write until a restart",
+		plural: "fail every disk write until they restart", sides: anySide, add: (*builder).failWrites,
+	},
+	{name: "wipe", singular: "loses its disk", sides: singleNode, add: (*builder).wipe, losesDisk: true},
+	{
+		name: "rollback", singular: "restarts on an earlier copy of its disk", sides: singleNode,
+		add: (*builder).rollBack, losesDisk: true,
 	},
 	{
-		name: "power-side", text: "SIDE loses power", nodes: side, add: restart(nemesis.PowerKind),
-		likeliestFirst: "partition",
+		name: "clock-behind", singular: "starts with its clock behind", sides: singleNode,
+		add: startSkewed(-clockOffset), hitsDead: true,
 	},
 	{
-		name: "clock-ahead", text: "NODE starts with its clock ahead", nodes: oneNode, add: startSkewed(clockOffset),
-		likeliestFirst: "kill", startsKilled: true,
+		name: leaveName, singular: "leaves", sides: singleNode, add: change(leaveName),
+		alsoFirst: nemesis.MembershipKind,
+	},
+	{name: joinName, singular: "a node joins", add: change(joinName), alsoFirst: nemesis.MembershipKind},
+	{
+		name: replaceName, singular: "is replaced", sides: singleNode, add: change(replaceName),
+		alsoFirst: nemesis.MembershipKind, losesDisk: true, hitsDead: true,
+	},
+	{name: "undone", singular: "the change is undone", add: (*builder).undoChange, follows: firstFault.changesMembers},
+	{name: "returns", singular: "that happens again", add: separateAgain(side), follows: firstFault.separates},
+	{
+		name: "moves", singular: "the same happens to other nodes", add: separateAgain(nextSide),
+		follows: firstFault.separates,
 	},
 	{
-		name: "wipe-other", text: "another node loses its disk", nodes: otherNode, add: (*builder).wipe,
-		likeliestFirst: "kill",
+		name: "pause", singular: "is paused", sides: singleNode, add: separate(nemesis.PauseKind),
+		alsoFirst: nemesis.PauseKind,
 	},
 	{
-		name: "power-rest", text: "the other nodes lose power", nodes: rest, add: restart(nemesis.PowerKind),
-		likeliestFirst: "kill",
+		name: "isolate", singular: "is cut off", sides: singleNode, add: separate(nemesis.PartitionKind),
+		alsoFirst: nemesis.PartitionKind,
 	},
 	{
-		name: "rollback-other", text: "another node restarts on an earlier copy of its disk", nodes: otherNode,
-		add: (*builder).rollBack, likeliestFirst: "partition",
+		name: "hook", singular: "runs a hook", sides: singleNode, add: (*builder).runHook,
+		alsoFirst: nemesis.OperatorKind,
 	},
 	{
-		name: "write-errors-rest", text: "the other nodes fail every disk write until they restart", nodes: rest,
-		add: (*builder).failWrites, likeliestFirst: "partition",
+		name: "clock-ahead", singular: "starts with its clock ahead", sides: singleNode,
+		add: startSkewed(clockOffset), hitsDead: true,
 	},
+	{add: func(*builder, group) {}},
 }
+
+func (k secondKind) changesMembers() bool { return k.alsoFirst == nemesis.MembershipKind }
+
+// needsStableMembers reports whether the kind must not begin until all nodes have confirmed a
+// change. A store need not survive the loss of a disk from which data still has to move.
+func (k secondKind) needsStableMembers() bool { return k.changesMembers() || k.losesDisk }
 
 // clockOffset is as large as the largest jump of the fault clock=bump.
 const clockOffset = 10 * time.Minute
@@ -144,6 +141,8 @@ var (
 	earlyRound = harness.Round{Share: 1, Limit: 300 * time.Millisecond}
 	briefRound = harness.Round{Share: 8, Limit: time.Second}
 	faultRound = harness.Round{Share: 8, Limit: 3 * time.Second}
+	// These requests are spread over a change of members or a hook, and end with it.
+	changeRound = harness.Round{Share: 4}
 	// Some nodes are stale until they are repaired.
 	healedRound = harness.Round{Share: 3, Limit: 3 * time.Second, MostlyReads: true}
 )

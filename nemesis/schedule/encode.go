@@ -207,11 +207,34 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 			reportProblem("the machine %q that it adds is one of the cluster %v", f.Spare, nodes)
 		}
 
-		validateTargets(f, nodes, reportProblem)
+		validateTargets(f, withAddedNodes(nodes, faults, f), reportProblem)
 		validateParameters(f, reportProblem)
 		validateTrigger(f, reportProblem)
 	}
 	return errors.Join(errs...)
+}
+
+// withAddedNodes returns the nodes of a cluster, and those that other faults add before f.
+func withAddedNodes(nodes []harness.NodeID, faults []harness.Fault, f harness.Fault) []harness.NodeID {
+	nodes = slices.Clone(nodes)
+	for _, earlier := range faults {
+		if earlier.Spare != "" && earlier.Start < f.Start {
+			nodes = append(nodes, earlier.Spare)
+		}
+	}
+	return nodes
+}
+
+// AsRecorded returns the faults of a stored run, so that a replay ends each change of members as
+// the run did. A run records if a change has stayed, so it has undone all others.
+func AsRecorded(faults []harness.Fault) []harness.Fault {
+	faults = slices.Clone(faults)
+	for i, f := range faults {
+		if f.CanStay() && f.Then == "" {
+			faults[i].Then = harness.ChangeIsUndone
+		}
+	}
+	return faults
 }
 
 // faultLabel names the i-th fault in an error.
@@ -222,10 +245,14 @@ func faultLabel(f harness.Fault, i int) string {
 	return "fault " + f.ID
 }
 
-// validateParameters checks a fault's signal, shape, skew, disk fault and point.
+// validateParameters checks a fault's signal, outcome, shape, skew, disk fault and point.
 func validateParameters(f harness.Fault, reportProblem func(string, ...any)) {
 	if !slices.Contains([]string{"", "KILL", "TERM"}, f.Signal) {
 		reportProblem("signal %q: KILL or TERM", f.Signal)
+	}
+
+	if f.Then != "" && (!f.CanStay() || !f.Stays() && f.Then != harness.ChangeIsUndone) {
+		reportProblem(`"then" is %q: a join, a leave or a replacement may have "stay" or "undo"`, f.Then)
 	}
 
 	var errs []error

@@ -309,3 +309,16 @@ func TestGapsFollowTheirDistribution(t *testing.T) {
 		}
 	}
 }
+
+func TestAsRecordedUndoesTheChangesThatDidNotStay(t *testing.T) {
+	got := AsRecorded([]harness.Fault{
+		{Kind: "membership", Name: "join"},
+		{Kind: "membership", Name: "leave", Then: harness.ChangeStays},
+		{Kind: "kill", Name: "one"},
+	})
+	for i, want := range []harness.ChangeOutcome{harness.ChangeIsUndone, harness.ChangeStays, ""} {
+		if got[i].Then != want {
+			t.Errorf("%s: got %q, want %q", got[i].Name, got[i].Then, want)
+		}
+	}
+}

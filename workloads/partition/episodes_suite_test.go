@@ -2,9 +2,9 @@ package partition_test
 
 import (
 	"os"
-	"slices"
 
 	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
@@ -19,7 +19,7 @@ type repairSetting struct {
 	name, title string
 	subject     Labels
 	config      suite.Config
-	episodes    int            // so many of the likeliest
+	episodes    int            // so many of the [episodeNames] that it can repair
 	lacks       harness.Effect // it cannot undo faults with these effects
 }
 
@@ -37,12 +37,24 @@ var repairSettings = []repairSetting{
 	}, 8, 0},
 }
 
+// episodeNames are part of the names of the specs, so they do not follow the order of a hunt. A
+// simulated kill is a power loss, so the episodes with restarts stand for both.
+var episodeNames = []string{
+	"partition.returns", "partition.restart-side.quiet", "write-errors-all", "kill.clock-behind", "pause",
+	"partition.moves", "partition.wipe-side", "kill.restart-rest.quiet", "isolate.write-errors-side.quiet",
+	"isolate.rollback-side", "partition.full-side",
+}
+
 var _ = Describe("in an episode", simulated, func() {
 	for _, repair := range repairSettings {
-		// A simulated kill is a power loss, so the episodes with kills stand for both.
-		possible := slices.DeleteFunc(slices.Clone(episode.All(reference.DefaultNodes)), func(e episode.Episode) bool {
-			return engine.Test{Nemesis: e.Nemesis()}.MayHaveEffect(repair.lacks | harness.DropsUnsynced)
-		})
+		var possible []episode.Episode
+		for _, name := range episodeNames {
+			e, err := episode.Find(name)
+			Expect(err).NotTo(HaveOccurred())
+			if !(engine.Test{Nemesis: e.Nemesis()}).MayHaveEffect(repair.lacks) {
+				possible = append(possible, e)
+			}
+		}
 
 		for _, e := range possible[:repair.episodes] {
 			k := repair.config

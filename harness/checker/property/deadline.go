@@ -31,16 +31,12 @@ func isRepairable(f harness.Finding) bool {
 	})
 }
 
-// repairAdvice is for a store that has not said how it repairs, and whose replicas stay different
-// only where a fault or an error has disturbed a write.
-const repairAdvice = "If the store does not repair its replicas by itself, say so in the target file: " +
-	`"repair: COMMAND" if its operator runs the repair, or "repair: never".`
-
 // allowForSlowConvergence qualifies an invalid finding that depends only on the final reads.
 // Eventual consistency has no deadline, but a run does. If the store was still converging at the
 // deadline, the finding becomes unknown. Otherwise the finding's first anomaly ends by saying
 // whether the store reported quiescence or a timer ended the wait.
-func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.RepairMode) harness.Finding {
+func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair harness.RepairMode) harness.Finding {
+	h := whole.Outline()
 	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
 	if start < 0 || !isRepairable(f) {
 		return f
@@ -78,9 +74,9 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.R
 		why += fmt.Sprintf(" No fault and no error had affected the writes of %.0f of these keys.",
 			f.Figures[finalstate.UndisturbedFigure])
 	case repair == harness.RepairAutomatic && slices.Contains(f.Properties, string(Convergence)):
-		f.Warnings = append(f.Warnings, repairAdvice)
+		f.Warnings = append(f.Warnings, repairAdvice(f, whole))
 	case repair == harness.RepairAutomatic && len(finalstate.Backends(h)) > 0:
-		why += " " + repairAdvice
+		why += " " + repairAdvice(f, whole)
 	}
 
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)

@@ -121,8 +121,9 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 			longest = max(longest, d.to-d.from)
 			for _, f := range faults {
 				restart := f.Fault.Name == harness.OwnCrash // the store is expected to be down
-				if !restart && d.from <= f.Begun-outageDurationMin && d.to >= min(f.LastConfirmedActive, end) {
-					wasted[f.Fault.ID] = d
+				wasDown := d.from <= f.Begun-outageDurationMin && d.askedAllBy <= f.Begun
+				if !restart && wasDown && d.to >= min(f.LastConfirmedActive, end) {
+					wasted[f.Fault.ID] = d.timeSpan
 				}
 			}
 		}
@@ -150,7 +151,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 
 // describeRejections describes how the store failed to serve this class of requests while no fault
 // was active, or returns "".
-func (c requestClass) describeRejections(requests batch.Requests, down, free []timeSpan) string {
+func (c requestClass) describeRejections(requests batch.Requests, down []outage, free []timeSpan) string {
 	var total, lost time.Duration
 	var freeTimes batch.Intervals
 	for _, s := range free {
@@ -158,7 +159,7 @@ func (c requestClass) describeRejections(requests batch.Requests, down, free []t
 		total += s.to - s.from
 		for _, d := range down {
 			if d.to-d.from >= outageDurationMin { // ignore the short gaps that aborted transactions cause
-				lost += s.overlap(d)
+				lost += s.overlap(d.timeSpan)
 			}
 		}
 	}

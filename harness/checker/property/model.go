@@ -135,7 +135,7 @@ func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Findi
 		f.Properties = append(f.Properties, name)
 	}
 	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
-		return allowForSlowConvergence(f, h.Outline(), c.terms.Repair)
+		return allowForSlowConvergence(f, h, c.terms.Repair)
 	}
 	return f
 }

@@ -25,7 +25,7 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 			all[i].Index = i
 		}
 		for _, writes := range []bool{false, true} {
-			if got := findOutages(batch.Of(all).Requests(), writes); !slices.Equal(got, []timeSpan{want}) {
+			if got := findOutages(batch.Of(all).Requests(), writes); !slices.Equal(got, []outage{{want, s}}) {
 				t.Errorf("next request at %v, writes %t: got %v, want %v", next, writes, got, want)
 			}
 		}

@@ -76,3 +76,14 @@ func WasOverloadedSince(h []harness.Op, from time.Duration) bool {
 		return o.Severe && o.To-o.From >= least && o.From <= from && o.To >= h[i].Time-slack
 	})
 }
+
+// WasOverloadedBetween reports whether the machine was severely overloaded for most of an interval.
+func WasOverloadedBetween(h []harness.Op, from, to time.Duration) bool {
+	var overloaded time.Duration
+	for _, o := range overloadsOf(h) {
+		if o.Severe {
+			overloaded += max(0, min(to, o.To)-max(from, o.From))
+		}
+	}
+	return overloaded > (to-from)/2
+}

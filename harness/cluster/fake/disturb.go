@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -98,7 +97,7 @@ func (c *Cluster) Skew(_ context.Context, n harness.NodeID, s harness.Skew) erro
 	defer c.mu.Unlock()
 
 	switch {
-	case !c.running || !slices.Contains(c.nodes, n):
+	case !c.running || !c.hasNode(n):
 		return ErrStopped
 	case s != harness.Skew{} && s.Valid() != nil:
 		return fmt.Errorf("fake: skew %s: %w", n, s.Valid())
@@ -136,7 +135,7 @@ func (c *Cluster) InjectDiskFault(_ context.Context, n harness.NodeID, f harness
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
-	if !c.running || !slices.Contains(c.nodes, n) {
+	if !c.running || !c.hasNode(n) {
 		return ErrStopped
 	}
 	if err := f.Valid(); err != nil {

@@ -106,6 +106,12 @@ var severeKinds = []Kind{
 		meaning: "An owner that kept running lost an acknowledged write. Any field of `replication` forbids " +
 			"that.",
 	},
+	{
+		ID: "lost-redundancy", Name: "loss(es) of redundancy", RestsOnFailedRequests: true,
+		section: availabilitySection,
+		meaning: "In a [check of redundancy](EPISODES.md#the-check-of-redundancy), keys cannot be read or " +
+			"written while one node is away. Usually the replica on another node is dead.",
+	},
 	{ID: "lost-copy", Name: "lost replica(s)"},
 	{
 		ID: "missing-replica", Name: "missing replica(s)",

@@ -13,7 +13,7 @@ import (
 
 func (r *phase) backends() []harness.NodeID {
 	servesClients := func(n harness.NodeID) bool { return !r.opts.Plan.Layout.IsBackend(n) }
-	return slices.DeleteFunc(slices.Clone(r.opts.Plan.Nodes), servesClients)
+	return slices.DeleteFunc(slices.Clone(r.opts.Nodes), servesClients)
 }
 
 // findNonServingBackends returns a report for each backend that does not serve at the end. No final

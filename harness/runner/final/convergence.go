@@ -217,7 +217,7 @@ func (f *keyReader) awaitSkippedNodes(ctx context.Context, deadline time.Duratio
 	began := f.Now()
 	ctx, cancel := context.WithTimeout(ctx, deadline-began)
 	defer cancel()
-	for _, n := range f.opts.Plan.Nodes {
+	for _, n := range f.opts.Nodes {
 		for len(f.node(n).errors) >= consecutiveFailuresMax && !f.isDamaged(n) && !f.isReady(ctx, n) {
 			if f.HasNodeExitedForGood(ctx) || f.AllNodesFailPermanently(ctx, began) ||
 				!ctxtime.Sleep(ctx, rereadPause) {

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/errorkind"
@@ -38,8 +39,14 @@ type EarlierRuns struct{ runs []*earlierRunKeys }
 // Remember keeps a sample of a valid run's acknowledged writes. Keys with the optional prefix are
 // written at most once in any workload.
 func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string, h *batch.History) {
+	writesInEpisode := map[string]int{} // an episode has few keys, and writes some of them only once
+	for r := range h.Requests().Where(func(r batch.Request) bool { return p.Episode != "" && r.Inv.Changes }).All() {
+		writesInEpisode[r.Inv.Key]++
+	}
+
 	acked := h.Requests().Where(func(r batch.Request) bool {
-		writeOnce := w.WriteOnce || prefix != "" && strings.HasPrefix(r.Inv.Key, prefix)
+		writeOnce := w.WriteOnce || prefix != "" && strings.HasPrefix(r.Inv.Key, prefix) ||
+			writesInEpisode[r.Inv.Key] == 1
 		return writeOnce && r.Inv.F == harness.Put && r.Done.Kind == harness.OK
 	})
 	total := acked.Count()
@@ -66,7 +73,8 @@ func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string
 }
 
 // readEarlierRuns rereads the keys of the series' first run, and the keys of one other earlier run,
-// chosen at random. By now, compaction and snapshots have had time to affect these keys.
+// chosen at random. By now, compaction and snapshots have had time to affect these keys. A check of
+// redundancy is the last run on its nodes, so it reads the keys of all runs.
 func (r *phase) readEarlierRuns(ctx context.Context, current harness.ReplicaReader) {
 	s := r.opts.Earlier
 	if s == nil || len(s.runs) == 0 || r.opts.Connect == nil || r.hasUnresponsiveNode() {
@@ -83,7 +91,9 @@ func (r *phase) readEarlierRuns(ctx context.Context, current harness.ReplicaRead
 	}
 
 	runs := s.runs[:1:1]
-	if others := s.runs[1:]; len(others) > 0 {
+	if others := s.runs[1:]; redundancy.IsEpisode(r.opts.Plan.Episode) {
+		runs = s.runs
+	} else if len(others) > 0 {
 		runs = append(runs, others[r.opts.Stream("earlier").IntN(len(others))])
 	}
 

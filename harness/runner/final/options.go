@@ -11,6 +11,7 @@ import (
 // Options describe a run. The fields that runner.Options also has mean the same there.
 type Options struct {
 	Plan     harness.Plan
+	Nodes    []harness.NodeID // those of the plan, after the changes of members that stay
 	Workload harness.Workload
 	Target   harness.Target
 	Cluster  harness.Cluster

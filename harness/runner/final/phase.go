@@ -122,7 +122,7 @@ const AuditTimeoutFactor = 10
 
 // auditNodes asks every node to check its own invariants. It returns only journal errors.
 func (r *phase) auditNodes(ctx context.Context, auditor harness.Auditor) error {
-	for _, n := range r.opts.Plan.Nodes {
+	for _, n := range r.opts.Nodes {
 		op := harness.Op{
 			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.Audit,
 			Node: n, Phase: harness.Final,

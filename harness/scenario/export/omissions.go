@@ -29,7 +29,8 @@ func listOmissions(p harness.Plan, a harness.Anomaly, steps []step, evidence, al
 	var faults []harness.Fault
 	for inject := range injectedFaults(all) {
 		f := inject.Done.Fault
-		if !slices.Contains(a.Later, f.ID) && !slices.ContainsFunc(steps, func(s step) bool { return s.fault == f }) {
+		isStep := func(s step) bool { return s.fault != nil && s.fault.ID == f.ID }
+		if !slices.Contains(a.Later, f.ID) && !slices.ContainsFunc(steps, isStep) {
 			faults = append(faults, *f)
 		}
 	}

@@ -274,7 +274,8 @@ func contextSource(write *harness.Op, all []calls.Call) *harness.Op {
 
 // faultSteps returns the injections and heals of the faults that were active during the requests.
 // If only the final reads show the anomaly, the next fault that is a likely cause counts too. So
-// does each fault that has destroyed data before the anomaly was proved, because its effect lasts.
+// does each fault that has destroyed data or changed the members for good before the anomaly was
+// proved, because its effect lasts.
 // Each fault keeps its length, because the bug may depend on a timer of the store.
 func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence []calls.Call) ([]step, error) {
 	from, until := time.Duration(math.MaxInt64), time.Duration(0)
@@ -294,11 +295,16 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 	var steps []step
 	needsLaterFault := isProvedAtEnd
 	for inject, heal := range injectedFaults(all) {
-		f := inject.Done.Fault
+		f := new(*inject.Done.Fault)
+		injected := step{began: inject.Inv.Time, ended: inject.Done.Time, fault: f}
 		healed := step{began: heal.Inv.Time, ended: heal.Done.Time, fault: f, heals: true}
+		if f.Then = heal.Done.Fault.Then; f.Stays() { // the script begins the change, and awaits its end
+			injected.ended, healed.began = injected.began, injected.began
+			healed.ended = cmp.Or(heal.Done.Evidence.ChangeEnded, inject.Done.Time)
+		}
 
 		switch isLater := inject.Inv.Time > until; {
-		case destroysDisk(f) && (!isLater || isProvedAtEnd && !slices.Contains(a.Later, f.ID)):
+		case (destroysDisk(f) || f.Stays()) && (!isLater || isProvedAtEnd && !slices.Contains(a.Later, f.ID)):
 		case heal.Done.Time < from, isLater && (!needsLaterFault || !slices.Contains(a.Faults, f.ID)):
 			continue
 		case f.Upgrade || f.Does(harness.RunsUserCode):
@@ -306,7 +312,7 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 		default:
 			needsLaterFault = needsLaterFault && !isLater
 		}
-		steps = append(steps, step{began: inject.Inv.Time, ended: inject.Done.Time, fault: f}, healed)
+		steps = append(steps, injected, healed)
 	}
 
 	// A restart may end only once a later heal has reconnected its node.

@@ -2,7 +2,6 @@ package hunt
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,6 +41,10 @@ type pooledCluster struct {
 	bytes          int
 	stuckAt        time.Time        // when the running round counts as stuck
 	observer       *historyObserver // of the running round
+
+	lastRound round
+	// mayCheckRedundancy is set if the nodes have had faults, and all of them must still work.
+	mayCheckRedundancy bool
 }
 
 // A clusterShape is what all rounds on one cluster have in common.
@@ -201,8 +204,15 @@ func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 // recordRun adds a run to the cluster's past, while the run's folder still exists. If the run has
 // failed on nodes that a replay can start again, recordRun saves that past in its folder.
 func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
-	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
+	if c.bytes += res.Stats.OK * r.valueBytes(); !r.isRedundancyCheck() { // that has the seed of another run
+		c.seeds = append(c.seeds, r.Seed)
+	}
 	c.pastFaultKinds = failure.Union(c.pastFaultKinds, failure.BegunFaultKinds(res))
+	c.lastRound = r
+	c.mayCheckRedundancy = r.isPartOfSearch() && len(c.pastFaultKinds) > 0 && c.isHealthyAfter(res) &&
+		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
+			return f.Fault.Diskless || f.Fault.Does(harness.RunsUserCode)
+		})
 	if own {
 		setDefault(&c.name, relativeRunPath(res.Dir))
 	}
@@ -217,6 +227,18 @@ func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 		c.runs = append(c.runs, run)
 	}
 	return nil
+}
+
+// isHealthyAfter reports whether a run has found nothing wrong, and has left no node down or
+// damaged.
+func (c *pooledCluster) isHealthyAfter(res harness.Result) bool {
+	return (res.Verdict == harness.Valid || res.Thin) && c.Reusable()
+}
+
+// reset stops the nodes and forgets their past, so that the next run starts new ones.
+func (c *pooledCluster) reset(ctx context.Context) error {
+	c.name, c.seeds, c.runs, c.pastFaultKinds, c.bytes = "", nil, nil, nil, 0
+	return c.Stop(ctx)
 }
 
 // isReusableAfter reports whether nothing of a run can affect a later run on the same cluster.
@@ -258,11 +280,4 @@ func (all *clusterPool) release(c *pooledCluster, keep bool) {
 	if keep {
 		all.idle = append(all.idle, c)
 	}
-}
-
-func stopClusters(ctx context.Context, all []*pooledCluster) (err error) {
-	for _, c := range all {
-		err = errors.Join(err, c.Stop(ctx))
-	}
-	return err
 }

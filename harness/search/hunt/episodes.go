@@ -36,14 +36,22 @@ func (p *planner) possibleEpisodes() []episode.Episode {
 	if named, err := episode.Find(user.Episode); err == nil && len(candidates) > 0 {
 		candidates = []episode.Episode{named}
 	}
+
+	isOffered := map[string]bool{} // by list of faults, which many episodes share
 	return filter(candidates, func(e episode.Episode) bool {
 		if p.offer.Diskless && e.KillsDifferentNodes() { // it may destroy all copies of a key
 			return false
 		}
-		return !slices.ContainsFunc(parseFaultList(e.Nemesis()), func(f namedFault) bool {
-			return !slices.Contains(offered, f)
-		})
+		if _, isKnown := isOffered[e.Nemesis()]; !isKnown {
+			isOffered[e.Nemesis()] = hasAllFaults(offered, e.Nemesis())
+		}
+		return isOffered[e.Nemesis()]
 	})
+}
+
+// hasAllFaults reports whether some faults include all of a list such as "kill=one+all,pause=one".
+func hasAllFaults(faults []namedFault, list string) bool {
+	return !slices.ContainsFunc(parseFaultList(list), func(f namedFault) bool { return !slices.Contains(faults, f) })
 }
 
 // checkEpisodeChoice returns an error if the user has asked for episodes, and the hunt has none.
@@ -64,25 +72,26 @@ func (p *planner) episodeWorkload() string {
 	return cmp.Or(intersection(p.offer.EpisodeWorkloads, p.offer.Workloads)...)
 }
 
-// nextEpisode is the source of episodes. It takes the first that this hunt and earlier ones have run
-// least. The parts of a hunt begin at different ones. An episode with the faults of a failure counts
-// as run once more, because it would mostly show that failure again.
+// nextEpisode is the source of episodes. It chooses among those that this hunt and earlier ones
+// have run least. The parts of a hunt begin at different ones. An episode with the faults of a
+// failure counts as run once more, because it would mostly show that failure again.
 func (p *planner) nextEpisode() (round, bool) {
 	all := p.possibleEpisodes()
 	if len(all) == 0 || !p.hasTimeForEpisode() {
 		return round{}, false
 	}
 
-	turns, failing, parts := make([]int, len(all)), p.failingKinds(), p.part.Plan.Parts
+	candidates, failing, parts := make([]episode.Candidate, len(all)), p.failingKinds(), p.part.Plan.Parts
 	for i, e := range all {
-		runs := p.earlier.Planned[episodeCountKey(e.Name)] + p.timesChosenInThisHunt(episodeCountKey(e.Name))
+		key := episodeCountKey(e.Name)
+		runs := p.earlier.Planned[key] + p.timesChosenInThisHunt(key)
+		candidates[i] = episode.Candidate{Episode: e, Runs: runs, Turn: runs*parts + (i+p.part.Number)%parts}
 		if slices.ContainsFunc(failing, func(kind string) bool { return engine.ListsFaultKind(e.Nemesis(), kind) }) {
-			runs++
+			candidates[i].Turn += parts
 		}
-		turns[i] = runs*parts + (i+p.part.Number)%parts
 	}
 
-	e, r := all[slices.Index(turns, slices.Min(turns))], p.newRound(forEpisode)
+	e, r := episode.Next(candidates), p.newRound(forEpisode)
 	r.Episode, r.Nemesis, r.Time, r.Workload = e.Name, e.Nemesis(), e.Length(), p.episodeWorkload()
 	r.Choices[episodeCountKey(e.Name)]++
 	if !p.offer.StartsNodes {

@@ -36,10 +36,8 @@ func TestEpisodesGoOnWhereEarlierHuntsHaveEnded(t *testing.T) {
 	got := first.passEpisodes(3)
 	got = append(got, plannerWithEpisodes(engine.Test{}, persistentState{Planned: first.tried}).passEpisodes(2)...)
 
-	for i, e := range episode.All(5)[:len(got)] {
-		if got[i] != e.Name {
-			t.Errorf("episode %d is %s, want %s", i, got[i], e.Name)
-		}
+	if want := plannerWithEpisodes(engine.Test{}, persistentState{}).passEpisodes(5); !slices.Equal(got, want) {
+		t.Errorf("got the episodes %q in two hunts, want those of one: %q", got, want)
 	}
 }
 

@@ -53,12 +53,12 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		e.Round.Choices = choicesMade(r, a.Result)
 		countNodeFailures(e.Round.Choices, a)
 	}
-	if r.countsAsSeedRun() {
+	if r.countsAsSeedRun() || r.isRedundancyCheck() {
 		p.recordLeads(&e, a.Result)
 	}
 
 	switch {
-	case !r.isPartOfSearch(), p.planStuckChangeControl(&e, a):
+	case !r.isPartOfSearch(), r.isRedundancyCheck(), p.planStuckChangeControl(&e, a):
 	case slices.ContainsFunc(e.Summary.Failures, p.isNewFailure):
 		e.Summary.Limits = append(e.Summary.Limits, a.unfinishedFaults()...)
 	default:
@@ -72,10 +72,15 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		}
 	}
 
-	if e.Extra {
+	if r.isRedundancyCheck() {
+		e.Summary = new(result.OnlyFailures(*e.Summary, "checks of redundancy"))
+		h.noteRedundancyCheck(&e, a)
+	} else if e.Extra {
 		e.Summary = new(result.OnlyFailures(*e.Summary, "control runs and replays"))
 	}
-	if r.isPartOfSearch() && !a.cutOff && !e.Summary.EndedEarly && r.Pattern != rapidFaultsPattern.name {
+
+	coversFaults := r.isPartOfSearch() && r.Pattern != rapidFaultsPattern.name && !r.isRedundancyCheck()
+	if coversFaults && !a.cutOff && !e.Summary.EndedEarly {
 		e.Summary.Record.AddGrid(a.Result, failures)
 	} else if len(e.Summary.Failures) > 0 { // any other run passes no cell, but can fail one
 		e.Summary.Record.AddGrid(harness.Result{Plan: a.Plan}, failures)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/baseline"
@@ -44,9 +45,10 @@ type Hunt struct {
 	secretWorkloadCommands map[string]string // the workloads that have secrets, by their names in the offer
 	known                  failure.Known
 	baseline               *baseline.Build
-	ancestors              []string // of the commit that may become [LastGood]
-	printedNotes           sync.Map // see [Hunt.printNoteOnce]
-	probeCache             sync.Map // so that the store is probed once, not on each cluster
+	ancestors              []string          // of the commit that may become [LastGood]
+	printedNotes           sync.Map          // see [Hunt.printNoteOnce]
+	usualErrors            crash.UsualErrors // so that a control run on one cluster counts for all
+	probeCache             sync.Map          // so that the store is probed once, not on each cluster
 
 	// Only the goroutine of [Hunt.loop] uses the fields below.
 	log               *result.Log[logEntry]
@@ -56,6 +58,8 @@ type Hunt struct {
 	episodeClusters   clusterPool // see episodes.go
 	crashPoints       *crashpoint.Queue
 	running           []*attempt
+	checking          []*attempt // of redundancy; each runs in the place of a running attempt, or after all
+	tolerances        map[clusterShape]tolerance
 	workers           sync.WaitGroup // of those runs
 	loopCalls         chan func()    // see [Hunt.callInLoop]
 	began             time.Time      // as if the hunt had never been interrupted

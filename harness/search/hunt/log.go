@@ -73,6 +73,7 @@ func (h *Hunt) openLog(lock *result.Lock, saved result.Part, earlier persistentS
 	h.rapidClusters = clusterPool{offer: h.offer, fixedClusterCount: 1}
 	h.episodeClusters = clusterPool{offer: h.offer, fixedClusterCount: episodeClustersMax}
 
+	h.tolerances = map[clusterShape]tolerance{}
 	h.crashPoints = new(crashpoint.Queue)
 	h.crashPoints.AddEarlier(p.earlier.Together)
 	h.crashPoints.AddEarlier(h.log.Part.Tally.Points.Together)

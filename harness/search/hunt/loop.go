@@ -28,7 +28,10 @@ func (h *Hunt) loop(ctx context.Context) error {
 	again := time.NewTicker(time.Second) // the machine may have room for another round by then
 	defer again.Stop()
 
-	for h.beginRounds(ctx); len(h.running) > 0; h.beginRounds(ctx) {
+	for h.beginRounds(ctx); len(h.running) > 0 || h.giveUpIdleClusters(ctx); h.beginRounds(ctx) {
+		if len(h.running) == 0 { // a check of redundancy may have found a failure to replay
+			continue
+		}
 		select {
 		case call := <-h.loopCalls:
 			call()
@@ -37,9 +40,8 @@ func (h *Hunt) loop(ctx context.Context) error {
 	}
 
 	h.workers.Wait()
-	err := h.stopIdleClusters(ctx)
 	h.appendEntry(logEntry{End: interruption(ctx) == nil})
-	return errors.Join(interruption(ctx), err, h.cleanUpErr)
+	return errors.Join(interruption(ctx), h.cleanUpErr)
 }
 
 // interruption returns why the hunt has not come to its end, or nil. The deadline is a regular end.
@@ -114,10 +116,26 @@ func (h *Hunt) hasRoomFor(r round) bool {
 		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
-func (h *Hunt) stopIdleClusters(ctx context.Context) error {
+// giveUpIdleClusters gives up all clusters while no round is running, and reports whether there
+// were any.
+func (h *Hunt) giveUpIdleClusters(ctx context.Context) bool {
 	idle := slices.Concat(h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle)
 	h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle = nil, nil, nil
-	return stopClusters(ctx, idle)
+
+	left := len(idle)
+	for _, c := range idle {
+		h.workers.Go(func() {
+			err := h.giveUpClusters(ctx, c)
+			h.callInLoop(func() {
+				h.handleCleanUpError(err)
+				left--
+			})
+		})
+	}
+	for left > 0 {
+		(<-h.loopCalls)()
+	}
+	return len(idle) > 0
 }
 
 // handleCleanUpError ends the hunt if the error says that the user must repair the nodes first.

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
 )
 
 func (p *planner) nextEarlyOldFailure() (round, bool) { return p.nextOldFailureWithin(time.Minute) }
@@ -54,7 +55,7 @@ func (p *planner) nextOldFailureWithin(limit time.Duration) (round, bool) {
 // roundFromOldRun returns a round with the load and the faults of a run of an earlier hunt. The
 // state may come from a shared cache, so the run may only choose among what this hunt could draw.
 func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
-	r := round{Test: p.userChoices, Faults: append([]harness.Fault{}, old.Faults...)}
+	r := round{Test: p.userChoices, Faults: append([]harness.Fault{}, schedule.AsRecorded(old.Faults)...)}
 	r.Seed, r.Workload, r.Episode = old.Test.Seed, old.Test.Workload, old.Test.Episode
 	if r.isEpisode() && len(p.possibleEpisodes()) == 0 {
 		return r, errors.New("this hunt has no episodes")

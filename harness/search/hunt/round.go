@@ -26,11 +26,13 @@ const (
 	forRapidFaults roundPurpose = "rapid faults" // beside the other rounds, see rapid.go
 	forEpisode     roundPurpose = "episode"      // likewise, see episodes.go
 
-	forControl     roundPurpose = "control run without faults"
-	forStuckChange roundPurpose = "the same membership change without data or other faults"
-	forTrialStart  roundPurpose = "trial start"
-	forComparison  roundPurpose = "replay"
-	forShrinking   roundPurpose = "shrinking"
+	forControl           roundPurpose = "control run without faults"
+	forStuckChange       roundPurpose = "the same membership change without data or other faults"
+	forRedundancy        roundPurpose = "check of redundancy" // see redundancy.go
+	forRedundancyControl roundPurpose = "first check of redundancy"
+	forTrialStart        roundPurpose = "trial start"
+	forComparison        roundPurpose = "replay"
+	forShrinking         roundPurpose = "shrinking"
 )
 
 // A round is one test of a hunt, with the reason for running it.
@@ -99,7 +101,13 @@ func (r round) isSideRound() bool { return r.Purpose == forRapidFaults || r.Purp
 
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
 // clusters.
-func (r round) isPartOfSearch() bool { return r.countsAsSeedRun() || r.Purpose == forControl }
+func (r round) isPartOfSearch() bool {
+	return r.countsAsSeedRun() || r.isControl() || r.isRedundancyCheck()
+}
+
+func (r round) isRedundancyCheck() bool {
+	return r.Purpose == forRedundancy || r.Purpose == forRedundancyControl
+}
 
 func (r round) isControl() bool { return r.Purpose == forControl }
 
@@ -138,7 +146,7 @@ func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 // more nodes.
 func (r *round) useSmallestCluster(o launch.Offer) {
 	r.Nodes = o.SmallestCluster
-	setDefault(&r.Availability, "none")
+	setDefault(&r.Availability, noAvailability)
 }
 
 // useClusterSize moves the round to a cluster of the size that an earlier run had, if the hunt may
@@ -157,7 +165,7 @@ func (r round) isHeavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.va
 // skipAvailabilityIfHeavy checks no availability under a heavy load.
 func (r *round) skipAvailabilityIfHeavy() {
 	if r.isHeavy() {
-		setDefault(&r.Availability, "none")
+		setDefault(&r.Availability, noAvailability)
 	}
 }
 

@@ -103,15 +103,12 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 
-	a := &attempt{
-		round: r, pool: pool, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax),
-	}
+	a := h.newAttempt(r, pool)
 	c, surplus := pool.acquire(r, a.observer)
 	c.Points = map[string]int{}
 	addCounts(c.Points, p.earlier.Points)
 	addCounts(c.Points, p.part.Tally.Points.Calls)
 
-	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
 	for _, other := range h.running {
 		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
 	}
@@ -120,10 +117,15 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 	controls := filter(h.running, func(other *attempt) bool { return other.round.isControl() })
 	h.running, a.ended = append(h.running, a), make(chan struct{})
 	running, control := interrupt.ForRun(ctx)
-	a.control, a.endLoadAt = control, time.Now().Add(p.timeLimit(r))
+	a.control = control
 	h.workers.Go(func() {
 		defer a.stop()
-		h.runAttempt(running, a, c, surplus)
+		if err := errors.Join(h.giveUpClusters(ctx, surplus...), h.controlRedundancy(ctx, a, c)); err != nil {
+			a.Result, a.err = engine.NotStartedResult(err)
+		} else {
+			a.notePastOf(c)
+			h.runAttempt(running, a, c)
+		}
 		for _, earlier := range controls {
 			<-earlier.ended
 		}
@@ -133,7 +135,7 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 		var err error
 		keep := c.isReusableAfter(r, a.Result)
 		if !keep {
-			err = c.Stop(running)
+			err = h.giveUpClusters(ctx, c)
 		}
 		h.callInLoop(func() {
 			h.handleCleanUpError(errors.Join(a.err, err))
@@ -143,13 +145,23 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 	})
 }
 
-// runAttempt runs an attempt on a cluster, once the surplus clusters have stopped.
-func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, surplus []*pooledCluster) {
+func (h *Hunt) newAttempt(r round, pool *clusterPool) *attempt {
+	return &attempt{
+		round: r, pool: pool, observer: newHistoryObserver(r),
+		silentUntil: time.Now().Add(r.Time + silenceMax), endLoadAt: time.Now().Add(h.planner.timeLimit(r)),
+	}
+}
+
+func (a *attempt) notePastOf(c *pooledCluster) {
+	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
+}
+
+// runAttempt runs an attempt on a cluster.
+func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster) {
 	began, r := time.Now(), a.round
 	var t engine.Test
 	var err error
-	h.callInLoop(func() { t, err = h.prepareTest(r) })
-	if err = errors.Join(err, stopClusters(ctx, surplus)); err != nil {
+	if h.callInLoop(func() { t, err = h.prepareTest(r) }); err != nil {
 		a.Result, a.err = engine.NotStartedResult(err)
 		return
 	}
@@ -176,6 +188,9 @@ func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
 	env.Results, env.Series, env.NoLoad = filepath.Join(h.Folder, runsFolder), &c.Series, r.Purpose == forStuckChange
 	env.AlwaysReport = failure.IsDegradation(r.About) && !r.OnBaseline
 	env.Journal = a.observer
+	if !r.OnBaseline {
+		env.UsualErrors = &h.usualErrors
+	}
 	env.Note = a.observer.noteSetupStep
 	env.Planned = func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir }
 	env.Progress = func(p runner.Progress) { h.onProgress(a, p) }
@@ -281,7 +296,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 		_ = removeRunFolder(a.Dir) // as above
 	}
 
-	for _, other := range h.running {
+	for _, other := range slices.Concat(h.running, h.checking) {
 		isNeedless := other.round.Purpose == forComparison && !other.evaluated && !p.comparison.needsReplay(other.round)
 		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
 			other.stop()
@@ -298,5 +313,6 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 func (e *logEntry) mustKeepRunFolder() bool {
 	f := e.Summary
 	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
-		!f.EndedEarly && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)
+		!f.EndedEarly && f.Verdict != harness.Valid &&
+			(!e.Round.isControl() && !e.Round.isRedundancyCheck() || !e.Extra)
 }

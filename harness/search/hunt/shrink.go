@@ -166,7 +166,7 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s replay.ShrinkOpt
 	}
 
 	h.Progressf("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
-	h.handleCleanUpError(h.stopIdleClusters(ctx))
+	h.giveUpIdleClusters(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 

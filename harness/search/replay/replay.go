@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -169,6 +170,9 @@ func (r Options) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, 
 	return func(ctx context.Context, env launch.Env) (harness.Result, []byte, error) {
 		var got bytes.Buffer
 		env.Journal = &got
+		if p.ThirdParty() && !edited && slices.ContainsFunc(p.Schedule, harness.Fault.CanStay) {
+			env.Faults = schedule.AsRecorded(p.Schedule)
+		}
 		res, err := launch.Run(ctx, launch.Job{Test: t, Env: env})
 		return res, got.Bytes(), err
 	}, inexact, nil

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/history/legacy"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/nemesis/schedule"
 )
 
 // caseFormatVersion is the version of a case's file.
@@ -53,7 +54,7 @@ type Case struct {
 // RunOf returns the run that gave a result. Its folder must still exist.
 func RunOf(res harness.Result) (Run, error) {
 	t, err := engine.LoadTest(res.Dir)
-	return Run{t, res.Plan.Schedule}, err
+	return Run{t, schedule.AsRecorded(res.Plan.Schedule)}, err
 }
 
 // SaveEarlierRuns records the earlier runs on the same nodes in dir, the folder of a run.
@@ -78,14 +79,15 @@ func readEarlierRuns(dir string) (runs []Run, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, engine.Invalidf("%s: %w", file, err)
 	}
-	upgradeFaultNames(runs)
+	upgradeStoredRuns(runs)
 	return runs, nil
 }
 
-// upgradeFaultNames gives the tests of stored runs the current names of their faults.
-func upgradeFaultNames(runs []Run) {
+// upgradeStoredRuns gives stored runs the current names of their faults, and the outcomes of their
+// changes.
+func upgradeStoredRuns(runs []Run) {
 	for i, r := range runs {
-		runs[i].Test.Nemesis = legacy.Nemesis(r.Test.Nemesis)
+		runs[i].Test.Nemesis, runs[i].Faults = legacy.Nemesis(r.Test.Nemesis), schedule.AsRecorded(r.Faults)
 	}
 }
 
@@ -130,7 +132,7 @@ func (c Case) withRun(r Run) Case { return Case{Failure: c.Failure, AtLeast: c.A
 // DegradationCase returns the case that reproduces the named degradation of a stored run. t is the
 // run's test.
 func DegradationCase(res harness.Result, t engine.Test, name string) (Case, error) {
-	c := Case{Failure: name, Run: Run{t, res.Plan.Schedule}}
+	c := Case{Failure: name, Run: Run{t, schedule.AsRecorded(res.Plan.Schedule)}}
 	if len(c.matchingInstances(res)) == 0 {
 		return c, fmt.Errorf("the run does not show %q: give the whole name that the hunt has printed", name)
 	}
@@ -165,7 +167,7 @@ func (c Case) earlierFaultKinds() []string {
 // the given names matches the anomaly, the case's failure gets that name. Otherwise the failure
 // gets the name that a hunt would propose.
 func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string) (c Case, err error) {
-	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, res.Plan.Schedule}}
+	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, schedule.AsRecorded(res.Plan.Schedule)}}
 	c.Earlier, err = readEarlierRuns(res.Dir)
 
 	// The earlier runs may turn out to be needless, so the name has only faults of this run.
@@ -281,8 +283,8 @@ func Decode(data []byte) (c Case, err error) {
 		return c, engine.Invalidf("not a regression test: %w", err)
 	}
 
-	c.Test.Nemesis = legacy.Nemesis(c.Test.Nemesis)
-	upgradeFaultNames(c.Earlier)
+	c.Test.Nemesis, c.Faults = legacy.Nemesis(c.Test.Nemesis), schedule.AsRecorded(c.Faults)
+	upgradeStoredRuns(c.Earlier)
 	return c, nil
 }
 

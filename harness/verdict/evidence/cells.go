@@ -158,6 +158,8 @@ func describeHeal(f harness.Fault) string {
 		return nodes + " had resumed"
 	case f.Does(harness.BlocksLinks):
 		return "the partition had healed"
+	case f.Stays():
+		return "the change had ended, and was not undone"
 	}
 	return "the " + f.Kind + " fault had ended"
 }

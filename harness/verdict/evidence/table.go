@@ -99,6 +99,7 @@ func newTable(a harness.Anomaly, all []calls.Call, res harness.Result) *harness.
 		if len(c.Done.Owners) > 0 {
 			table.Owners = c.Done.Owners
 		}
+		table.StoredKey = cmp.Or(c.Done.StoredKey, table.StoredKey)
 	}
 	return table
 }

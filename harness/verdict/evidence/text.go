@@ -35,7 +35,7 @@ func Caption(a harness.Anomaly) string {
 	if a.Key == "" || a.Table == nil {
 		return ""
 	}
-	caption := story.With("Key ", a.Key) + story.With(", owned by ", story.Nodes(a.Table.Owners))
+	caption := "Key " + story.Key(a.Key, a.Table.StoredKey) + story.With(", owned by ", story.Nodes(a.Table.Owners))
 	if a.Table.WithoutFaults {
 		caption += ", in a run without faults"
 	}

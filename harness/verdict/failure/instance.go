@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/verdict"
 	"cartwheel/workloads/together"
@@ -16,7 +17,8 @@ import (
 // IsClusterChecker reports whether a checker is about the whole cluster, and not about one
 // workload.
 func IsClusterChecker(checker string) bool {
-	return slices.Contains([]string{"crashes", "liveness", "availability", earlierKeysChecker}, checker)
+	checkers := []string{"crashes", "liveness", "availability", redundancy.Name, earlierKeysChecker}
+	return slices.Contains(checkers, checker)
 }
 
 // earlierKeysChecker checks the keys of earlier runs on the same nodes.
@@ -53,7 +55,8 @@ func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
 		for _, s := range exampleSymptoms(f) {
 			in := Instance{Symptom: s, Workload: workloadOf(res.Plan, f, s.Key), CheckerWorkload: f.Workload}
 			for _, r := range res.Faults {
-				if !slices.Contains(s.Later, r.Fault.ID) {
+				onlyReveals := s.Checker == redundancy.Name && r.Fault.Does(harness.FreezesNodes)
+				if !slices.Contains(s.Later, r.Fault.ID) && !onlyReveals {
 					in.faults = append(in.faults, r.Fault)
 				}
 			}

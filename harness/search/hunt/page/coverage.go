@@ -40,7 +40,11 @@ func (p huntPage) effortSummary() string {
 		text += fmt.Sprintf(" (%s long, %s shorter than %v)",
 			report.GroupDigits(t.Faults-t.ShortFaults), report.GroupDigits(t.ShortFaults), result.ShortFaultTime)
 	}
-	return text + story.With(", with ", p.EpisodeCount())
+	text += story.With(", with ", p.EpisodeCount())
+	if t.RedundancyChecks > 0 {
+		text += ", and checked the redundancy of " + report.FormatCount(t.RedundancyChecks, "cluster", "clusters")
+	}
+	return text
 }
 
 // untestedLines returns lines with the workloads, faults and settings that have not run.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/report"
@@ -37,7 +38,7 @@ func Screen(r result.Result) report.Screen {
 			}
 		}
 	}
-	s.Notes = slices.Concat(s.Notes, p.otherFailureLines(), frequency)
+	s.Notes = slices.Concat(s.Notes, p.otherFailureLines(), frequency, p.recurringErrorLines())
 
 	for i, g := range p.UnnamedGroups() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Frequency(g))
@@ -60,6 +61,17 @@ func Screen(r result.Result) report.Screen {
 
 	s.Notes = slices.Concat(s.Notes, p.warningsWith(p.missedClaimsLine()), p.briefScope())
 	return s
+}
+
+// recurringErrorLines returns the leads that may be a replica which has died behind a working
+// quorum.
+func (p huntPage) recurringErrorLines() (lines []string) {
+	for _, l := range p.Tally.Leads {
+		if strings.HasPrefix(l.Name, harness.LeadRecurringError+" ") && l.Run != "" {
+			lines = append(lines, fmt.Sprintf("lead of seed %d: %s", l.Seed, l.Text))
+		}
+	}
+	return lines
 }
 
 // consequencesLine says in one line what else was seen of a failure: its other symptoms, or else

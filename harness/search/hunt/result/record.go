@@ -16,6 +16,8 @@ type Record struct {
 	Writes int            `json:"writes,omitempty"` // that were acknowledged
 	// Real time by activity, as in "load". Runs overlap, so the sum may exceed the hunt's time.
 	Spent map[string]time.Duration `json:"spent,omitempty"`
+	// How many clusters were checked for their redundancy after their faults.
+	RedundancyChecks int `json:"redundancy_checks,omitempty"`
 
 	// The first warnings of runs, without those that differ from another only in their numbers.
 	Warnings []string `json:"warnings,omitempty"`
@@ -48,6 +50,7 @@ func (r *Record) Add(more Record) {
 	}
 	r.Grid.merge(more.Grid)
 	r.Writes += more.Writes
+	r.RedundancyChecks += more.RedundancyChecks
 	for activity, d := range more.Spent {
 		increment(&r.Spent, activity, d)
 	}

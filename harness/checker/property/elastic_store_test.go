@@ -1,0 +1,351 @@
+package property_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/target/thirdparty"
+)
+
+// An elasticDefect is a bug of an [elasticStore].
+type elasticDefect string
+
+const (
+	joinSkipsKeys     elasticDefect = "a join skips keys"
+	streamsToMemory   elasticDefect = "streamed keys are only in memory"
+	leaveKeepsCopies  elasticDefect = "old owners keep their copies, and bring them back"
+	acksWithoutDisk   elasticDefect = "a write that the disk refuses stays in memory"
+	tearsHints        elasticDefect = "hints after a failed append are lost"
+	forgetsAtRestart  elasticDefect = "a node forgets its keys when it is killed"
+	hookDropsCopies   elasticDefect = "a hook drops copies"
+	diesAtRestart     elasticDefect = "the replica of n3 dies when it restarts"
+	deadUntilRestart  elasticDefect = "the replica of n3 is dead until it restarts"
+	needsEveryReplica elasticDefect = "requests need all replicas"
+)
+
+// streamTime is how long data moves in a change of members.
+const streamTime = 2 * time.Second
+
+// An elasticStore is a Dynamo-like store with N = 3 and R = W = 2, hints, and commands that change
+// its members. It has no anti-entropy, so only the steps of a run can repair what a defect has
+// damaged.
+type elasticStore struct {
+	*fake.Cluster
+	defect elasticDefect
+	linger time.Duration // how long the command of a change blocks after the change has ended
+
+	mu       sync.Mutex
+	members  []harness.NodeID
+	nodes    map[harness.NodeID]*elasticNode
+	writes   int
+	isMoving bool
+	// When the last change began and ended.
+	began, ended time.Time
+}
+
+type elasticNode struct {
+	disk, memory map[string]elasticVersion
+	hints        map[string]elasticVersion
+	hasTornHints bool
+	isDead       bool // its replica; it still coordinates requests
+	isDiskFaulty bool
+}
+
+type elasticVersion struct {
+	number int
+	value  string // empty: a tombstone
+}
+
+func newElasticStore(nodes int, defect elasticDefect) *elasticStore {
+	s := &elasticStore{Cluster: fake.New(nodes), defect: defect, nodes: map[harness.NodeID]*elasticNode{}}
+	s.members = s.Nodes()
+	s.node("n3").isDead = defect == deadUntilRestart
+	return s
+}
+
+func (s *elasticStore) node(n harness.NodeID) *elasticNode {
+	if s.nodes[n] == nil {
+		s.nodes[n] = &elasticNode{
+			disk: map[string]elasticVersion{}, memory: map[string]elasticVersion{}, hints: map[string]elasticVersion{},
+		}
+	}
+	return s.nodes[n]
+}
+
+func (n *elasticNode) get(key string) elasticVersion { return newerOf(n.disk[key], n.memory[key]) }
+
+func newerOf(a, b elasticVersion) elasticVersion {
+	if b.number > a.number {
+		return b
+	}
+	return a
+}
+
+func (s *elasticStore) withLock(do func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	do()
+}
+
+func (s *elasticStore) ownersOf(key string) []harness.NodeID {
+	first := int(crc32.ChecksumIEEE([]byte(key))) % len(s.members)
+	return slices.Concat(s.members[first:], s.members[:first])[:replicaCount]
+}
+
+func (s *elasticStore) reaches(from, to harness.NodeID) bool {
+	return s.Send(from, to) && s.Send(to, from) && !s.node(to).isDead
+}
+
+// canWrite counts a write to a node's disk, and reports whether it succeeds.
+func (s *elasticStore) canWrite(n harness.NodeID) bool {
+	s.WriteToDisk(n)
+	return !s.node(n).isDiskFaulty
+}
+
+func (s *elasticStore) Add(ctx context.Context, n harness.NodeID) error {
+	return errors.Join(s.Cluster.Add(ctx, n), s.Kill(ctx, n))
+}
+
+func (s *elasticStore) Enlist(context.Context, harness.NodeID, []harness.NodeID) error { return nil }
+
+func (s *elasticStore) Wipe(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() { delete(s.nodes, n) })
+	return s.Cluster.Wipe(ctx, n)
+}
+
+func (s *elasticStore) Kill(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() {
+		node := s.node(n)
+		clear(node.memory)
+		node.isDead = s.defect == diesAtRestart && n == "n3"
+		if s.defect == forgetsAtRestart {
+			clear(node.disk)
+		}
+	})
+	return s.Cluster.Kill(ctx, n)
+}
+
+// Terminate saves what the node has in memory, if its disk works.
+func (s *elasticStore) Terminate(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() {
+		if node := s.node(n); !node.isDiskFaulty {
+			for key := range node.memory {
+				node.disk[key] = node.get(key)
+			}
+		}
+	})
+	return s.Kill(ctx, n)
+}
+
+func (s *elasticStore) DiskFaults() []string { return harness.DiskFaultNames() }
+
+func (s *elasticStore) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+	s.withLock(func() { s.node(n).isDiskFaulty = true })
+	return s.Cluster.InjectDiskFault(ctx, n, f)
+}
+
+func (s *elasticStore) HealDiskFault(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() { s.node(n).isDiskFaulty = false })
+	return s.Cluster.HealDiskFault(ctx, n)
+}
+
+func (s *elasticStore) open(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
+	return directClient{store: s, node: h.Node}, nil
+}
+
+func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
+	time.Sleep(time.Millisecond)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.Send(n, n) {
+		return reading, harness.NotDone(errors.New("connection refused"))
+	}
+	s.deliverHints()
+
+	owners, quorum := s.ownersOf(op.Key), 2
+	if s.defect == needsEveryReplica {
+		quorum = replicaCount
+	}
+	reached := slices.DeleteFunc(slices.Clone(owners), func(o harness.NodeID) bool { return !s.reaches(n, o) })
+
+	var found elasticVersion
+	switch {
+	case op.F == harness.Owners:
+		return harness.Reading{Owners: owners}, nil
+	case op.F == harness.GetLocal:
+		found = s.node(n).get(op.Key)
+	case len(reached) < quorum:
+		return reading, harness.NotDone(errors.New("too few replicas"))
+	case op.F == harness.Get:
+		found = newerOf(s.node(reached[0]).get(op.Key), s.node(reached[1]).get(op.Key))
+	default:
+		return reading, s.write(n, op, reached)
+	}
+
+	if found.value != "" {
+		reading.Siblings = []harness.Sibling{{Value: found.value}}
+	}
+	return reading, nil
+}
+
+// write stores a version on the owners that it reaches, and a hint if that is not all of them.
+func (s *elasticStore) write(coordinator harness.NodeID, op harness.Op, reached []harness.NodeID) error {
+	stored := slices.DeleteFunc(reached, func(o harness.NodeID) bool {
+		return !s.canWrite(o) && s.defect != acksWithoutDisk
+	})
+
+	hints := s.node(coordinator)
+	if len(stored) < replicaCount && !s.canWrite(coordinator) {
+		hints.hasTornHints = s.defect == tearsHints
+		return harness.NotDone(errors.New("cannot keep a hint"))
+	}
+	if len(stored) < 2 {
+		return harness.NotDone(errors.New("too few disks"))
+	}
+
+	s.writes++
+	version := elasticVersion{s.writes, op.Value}
+	for _, o := range stored {
+		if node := s.node(o); node.isDiskFaulty {
+			node.memory[op.Key] = version
+		} else {
+			node.disk[op.Key] = version
+		}
+	}
+	if len(stored) < replicaCount && !hints.hasTornHints {
+		hints.hints[op.Key] = version
+	}
+	return nil
+}
+
+// deliverHints hands off the hints of the members that reach all others.
+func (s *elasticStore) deliverHints() {
+	for _, n := range s.members {
+		hints := s.node(n).hints
+		isBlocked := func(o harness.NodeID) bool { return !s.reaches(n, o) || !s.canWrite(o) }
+		if len(hints) == 0 || slices.ContainsFunc(s.members, isBlocked) {
+			continue
+		}
+
+		for key, version := range hints {
+			for _, o := range s.ownersOf(key) {
+				s.node(o).disk[key] = newerOf(s.node(o).disk[key], version)
+			}
+		}
+		clear(hints)
+	}
+}
+
+// Exec runs the commands of the target file. The second word is the node that a command is about.
+func (s *elasticStore) Exec(
+	ctx context.Context, on harness.NodeID, words []string,
+) (output string, status int, _ error) {
+	time.Sleep(10 * time.Millisecond)
+	if !s.Send(on, on) {
+		return "", 0, errors.New("the node does not run")
+	}
+	if command := words[0]; command == "join" || command == "leave" || command == "remove" {
+		return "", 0, s.changeMembers(ctx, harness.NodeID(words[1]), command)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.deliverHints()
+
+	switch words[0] {
+	case "members":
+		output = fmt.Sprint(s.members)
+	case "settled":
+		if s.isMoving {
+			status = 1
+		}
+	case "repair":
+		s.copyToOwners(s.members, "")
+	case "compact":
+		if output = "done"; s.defect == hookDropsCopies {
+			clear(s.node(on).disk)
+		}
+	}
+	return output, status, nil
+}
+
+// changeMembers blocks until all nodes that must take part have reached each other for the
+// streamTime.
+func (s *elasticStore) changeMembers(ctx context.Context, n harness.NodeID, command string) error {
+	var before []harness.NodeID
+	s.withLock(func() { before, s.isMoving, s.began = s.members, true, time.Now() })
+	defer s.withLock(func() { s.isMoving = false })
+
+	after := slices.DeleteFunc(slices.Clone(before), func(m harness.NodeID) bool { return m == n })
+	sources := before
+	switch command {
+	case "join":
+		after = slices.Sorted(slices.Values(append(after, n)))
+	case "remove":
+		sources = after
+	}
+
+	const step = 50 * time.Millisecond
+	for streamed := time.Duration(0); streamed < streamTime; time.Sleep(step) {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		s.withLock(func() {
+			isBlocked := func(m harness.NodeID) bool { return !s.Send(after[0], m) || !s.canWrite(m) }
+			if !slices.ContainsFunc(slices.Concat(sources, after), isBlocked) {
+				streamed += step
+			}
+		})
+	}
+
+	s.withLock(func() {
+		s.members, s.isMoving, s.ended = after, false, time.Now()
+		s.copyToOwners(sources, n)
+	})
+	time.Sleep(s.linger)
+	return nil
+}
+
+// copyToOwners gives the owners of each key its newest version on some nodes. newNode may have just
+// joined.
+func (s *elasticStore) copyToOwners(sources []harness.NodeID, newNode harness.NodeID) {
+	newest := map[string]elasticVersion{}
+	for _, n := range sources {
+		node := s.node(n)
+		for _, versions := range []map[string]elasticVersion{node.disk, node.memory, node.hints} {
+			for key, version := range versions {
+				newest[key] = newerOf(newest[key], version)
+			}
+		}
+	}
+
+	for key, version := range newest {
+		for _, n := range s.members {
+			switch node, isOwner := s.node(n), slices.Contains(s.ownersOf(key), n); {
+			case !isOwner && s.defect == leaveKeepsCopies:
+			case !isOwner:
+				delete(node.disk, key)
+				delete(node.memory, key)
+			case n == newNode && s.defect == joinSkipsKeys && version.number%2 == 0:
+			case n == newNode && s.defect == streamsToMemory:
+				node.memory[key] = version
+			case s.defect != leaveKeepsCopies || version.value != "": // it has collected its tombstones
+				node.disk[key] = version
+			}
+		}
+	}
+
+	if s.defect == leaveKeepsCopies {
+		for _, node := range s.nodes {
+			maps.DeleteFunc(node.disk, func(_ string, v elasticVersion) bool { return v.value == "" })
+		}
+	}
+}

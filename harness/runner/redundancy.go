@@ -1,0 +1,141 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/redundancy"
+	"cartwheel/internal/ctxtime"
+)
+
+const (
+	// redundancyLanes is how many keys are read, and how many are written, in each absence of a
+	// node. A dead replica shares a tenth of the keys or more with each of several other nodes.
+	redundancyLanes = 12
+	// The pause before a key is tried on all nodes again grows, so that a long wait has a short
+	// history.
+	redundancyRetryPauseMin, redundancyRetryPauseMax = 100 * time.Millisecond, 2 * time.Second
+)
+
+// A redundancyCheck sends the requests of the episode "redundancy", see package redundancy.
+type redundancyCheck struct {
+	*loadPhase
+	clients *directClients
+	batches int          // of requests so far
+	values  atomic.Int64 // that have been sent
+}
+
+// runRedundancyCheck is the load phase of that episode.
+func (r *loadPhase) runRedundancyCheck(ctx context.Context) {
+	r.progress.enterPhase(harness.Load, r.opts.Time, "load began")
+	stopMeasuring := r.measureOverload(ctx)
+	defer r.endLoadOnRequest(ctx)()
+
+	c := &redundancyCheck{loadPhase: r, clients: r.newDirectClients(ctx, 0)}
+	c.takeNodesAway(ctx)
+	c.clients.close()
+
+	r.overload, r.keys, r.hasSkippedRest = stopMeasuring(), c.clients.usedKeys.list(), true
+}
+
+// takeNodesAway injects the faults of the schedule in turn. It stops once they can show nothing
+// more.
+func (c *redundancyCheck) takeNodesAway(ctx context.Context) {
+	limits, nodes := c.opts.Workload.Terms.TimeLimits, c.initialClientNodes()
+	servesWithAllNodes := func() bool { return c.sendBatch(ctx, nodes, redundancy.FailoverTime(limits, true)) }
+	if !servesWithAllNodes() { // the final phase finds out why
+		return
+	}
+	defer servesWithAllNodes()
+
+	mustServe, hasFailed := c.opts.Workload.Terms.ToleratesOneAway, false
+	for _, f := range c.recording.Plan.Schedule {
+		switch {
+		case c.hasLoadEnded(ctx):
+			return
+		case f.Does(harness.FreezesNodes):
+			// After a failure, the other absences only show which node is to blame.
+			limit := redundancy.FailoverTime(limits, mustServe && !hasFailed)
+			others := slices.DeleteFunc(slices.Clone(nodes), f.Affects)
+			c.underFault(ctx, f, func() { hasFailed = !c.sendBatch(ctx, others, limit) || hasFailed })
+			if hasFailed && !mustServe {
+				return
+			}
+		case hasFailed:
+			return
+		default:
+			c.underFault(ctx, f, func() {})
+			if mustServe = true; !servesWithAllNodes() {
+				return
+			}
+		}
+	}
+}
+
+func (c *redundancyCheck) underFault(ctx context.Context, f harness.Fault, do func()) {
+	var evidence harness.Evidence
+	stage := c.beginFault()
+	c.injectFault(ctx, &f, &evidence, "", 0)
+	c.progress.addActiveFault(f)
+
+	do()
+	c.healAndAwaitNodes(ctx, f, &evidence, stage, 0, nodesToAwait(f, nil))
+}
+
+// sendBatch writes new keys, and reads those of the first batch. It reports whether some of the
+// nodes has served each request within the limit.
+func (c *redundancyCheck) sendBatch(ctx context.Context, nodes []harness.NodeID, limit time.Duration) bool {
+	keyOf := func(batch, lane int) string { return fmt.Sprint("r", batch*redundancyLanes+lane) }
+	deadline := c.now() + limit
+
+	var hasFailed atomic.Bool
+	var sending sync.WaitGroup
+	for lane := range redundancyLanes {
+		requests := []harness.Op{{F: harness.Put, Key: keyOf(c.batches, lane)}}
+		if c.batches > 0 {
+			requests = append(requests, harness.Op{F: harness.Get, Key: keyOf(0, lane)})
+		}
+
+		first := (lane + c.batches) % len(nodes)
+		sending.Go(func() {
+			ctxtime.Sleep(ctx, time.Duration(1+lane)) // in a simulation, no two requests begin at one instant
+			for _, op := range requests {
+				if !c.sendUntilServed(ctx, op, slices.Concat(nodes[first:], nodes[:first]), deadline) {
+					hasFailed.Store(true)
+					return
+				}
+			}
+		})
+	}
+
+	sending.Wait()
+	c.batches++
+	return !hasFailed.Load()
+}
+
+// sendUntilServed tries a request on the nodes in turn. Its last try begins after the deadline.
+func (c *redundancyCheck) sendUntilServed(
+	ctx context.Context, op harness.Op, nodes []harness.NodeID, deadline time.Duration,
+) bool {
+	pause := redundancyRetryPauseMin
+	for try := 0; !c.hasLoadEnded(ctx); try++ {
+		if op.Node = nodes[try%len(nodes)]; op.F == harness.Put {
+			op.Value = fmt.Sprint("v", c.values.Add(1))
+		}
+		isLast := c.now() >= deadline
+		if isServed := c.clients.send(op).Kind == harness.OK; isServed || isLast {
+			return isServed
+		}
+
+		if (try+1)%len(nodes) == 0 {
+			ctxtime.Sleep(ctx, min(pause, deadline-c.now()))
+			pause = min(2*pause, redundancyRetryPauseMax)
+		}
+	}
+	return false
+}
