@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -22,7 +23,7 @@ import (
 const (
 	// memberPollEvery is the shortest pause between two questions to a member. Each starts a
 	// process.
-	memberPollEvery, memberPollEveryMax = 100 * time.Millisecond, 250 * time.Millisecond
+	memberPollEvery, memberPollEveryMax = 50 * time.Millisecond, 200 * time.Millisecond
 	// commandStartTime is how long a command may take to reach a store that does not show its work.
 	commandStartTime = 500 * time.Millisecond
 )
@@ -107,9 +108,7 @@ func (p *changeProgress) awaitBeginning(ctx context.Context) {
 	ctx, cancel = context.WithTimeout(ctx, limit)
 	defer cancel()
 
-	witnesses := slices.DeleteFunc(p.runningNodes(p.before), func(n harness.NodeID) bool {
-		return !slices.Contains(p.after, n)
-	})
+	witnesses := p.oldWitnesses()
 	for began := p.now(); !isInjected() && p.pauseBeforePoll(ctx, began); {
 		if p.opts.Recovery != Observed || len(witnesses) == 0 { // such an injection ends with the request
 			continue
@@ -120,14 +119,14 @@ func (p *changeProgress) awaitBeginning(ctx context.Context) {
 	}
 }
 
-// awaitEnd returns once all running members know of the change and have no data to move, or once a
-// hook has run. It also returns if the injection fails, which the fault's evidence reports.
+// awaitEnd returns once the witnesses know of the change and have no data to move, or once a hook
+// has run. It also returns if the injection fails, which the fault's evidence reports.
 func (p *changeProgress) awaitEnd(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.FaultLimit+p.opts.Overtime)
 	defer cancel()
 
 	showsEnd := p.changesMembers() && p.opts.Recovery == Observed && !optional.TraitsOf(p.opts.Target).HidesDataMoves
-	var laggard harness.NodeID
+	var laggard, hasMovedData harness.NodeID
 	var err error
 	for began := p.now(); ; {
 		isInjected := p.injected.isBefore(p.now())
@@ -135,9 +134,12 @@ func (p *changeProgress) awaitEnd(ctx context.Context) error {
 			return nil
 		}
 		if isInjected || showsEnd && p.requested.isBefore(p.now()) {
-			if laggard, err = p.findUnsettledMember(ctx, p.after, laggard); err == nil {
+			if laggard, err = p.findUnsettledMember(ctx, p.witnesses(hasMovedData), p.after, laggard); err == nil {
 				p.ended.mark(p.now())
 				return nil
+			}
+			if errors.Is(err, errDataToMove) {
+				hasMovedData = laggard
 			}
 		}
 		if !p.pauseBeforePoll(ctx, began) {
@@ -146,21 +148,39 @@ func (p *changeProgress) awaitEnd(ctx context.Context) error {
 	}
 }
 
+// oldWitnesses returns the running nodes that are members before and after the change.
+func (p *changeProgress) oldWitnesses() []harness.NodeID {
+	return slices.DeleteFunc(p.runningNodes(p.before), func(n harness.NodeID) bool {
+		return !slices.Contains(p.after, n)
+	})
+}
+
+// witnesses returns the nodes that tell the end of a change: the new node if there is one, and an
+// old member. A new node that has had data to move is enough. To ask all members would take seconds
+// on a small machine, so only the heal does that.
+func (p *changeProgress) witnesses(hasMovedData harness.NodeID) []harness.NodeID {
+	old := p.oldWitnesses()
+	added := slices.DeleteFunc(p.runningNodes(p.after), func(n harness.NodeID) bool { return slices.Contains(old, n) })
+	if slices.Contains(added, hasMovedData) {
+		return added
+	}
+	return append(added, old[:min(1, len(old))]...)
+}
+
 func (p *changeProgress) pauseBeforePoll(ctx context.Context, began time.Duration) bool {
 	return ctxtime.Sleep(ctx, max(memberPollEvery, pollPause(p.now()-began, memberPollEveryMax)))
 }
 
-// findUnsettledMember returns a running member that does not know the members or has data to move,
+// findUnsettledMember returns one of the nodes that does not know the members or has data to move,
 // with the reason. It asks the likeliest node first, and the others only if that one has settled.
 func (r *loadPhase) findUnsettledMember(
-	ctx context.Context, members []harness.NodeID, likeliest harness.NodeID,
+	ctx context.Context, nodes, members []harness.NodeID, likeliest harness.NodeID,
 ) (harness.NodeID, error) {
 	check := func(n harness.NodeID) error {
 		view, err := r.fetchView(ctx, n)
 		return cmp.Or(err, checkView(n, view, members))
 	}
 
-	nodes := r.runningNodes(members)
 	if len(nodes) == 0 {
 		return "", fmt.Errorf("none of the members %v runs", members)
 	}
@@ -194,12 +214,14 @@ func (r *loadPhase) fetchView(ctx context.Context, n harness.NodeID) (harness.Me
 	return store.View(ctx, r.opts.Cluster, n)
 }
 
+var errDataToMove = errors.New("has data to move")
+
 func checkView(n harness.NodeID, view harness.MemberView, members []harness.NodeID) error {
 	switch members = slices.Sorted(slices.Values(members)); {
+	case !view.Settled:
+		return fmt.Errorf("%s %w", n, errDataToMove)
 	case !slices.Equal(view.Members, members):
 		return fmt.Errorf("%s knows the members %v, not %v", n, view.Members, members)
-	case !view.Settled:
-		return fmt.Errorf("%s has data to move", n)
 	}
 	return nil
 }

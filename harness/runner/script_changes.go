@@ -54,6 +54,7 @@ func (d *Driver) CheckSettled() error {
 
 	ctx, cancel := context.WithTimeout(d.ctx, o.FaultLimit)
 	defer cancel()
-	_, err := d.load.findUnsettledMember(ctx, harness.MembersAfter(d.load.nodes, d.ActiveFaults()...), "")
+	members := harness.MembersAfter(d.load.nodes, d.ActiveFaults()...)
+	_, err := d.load.findUnsettledMember(ctx, d.load.runningNodes(members), members, "")
 	return err
 }
