@@ -60,17 +60,20 @@ func (p *planner) leads() []lead {
 // recordLeads adds the new leads of a run to its entry. A lead that comes again is not new, and
 // neither is a logged error that an earlier hunt has followed up.
 func (p *planner) recordLeads(e *logEntry, res harness.Result) {
-	if res.Verdict == harness.Invalid { // its leads are probably effects of its failure
-		return
-	}
-
 	var all []harness.Lead
 	for _, f := range res.Findings {
 		all = append(all, f.Leads...)
 	}
+	all = append(all, slowRecoveryLeads(res)...)
+
+	// Most leads of a failed run are effects of its failure. An error that does not stop either
+	// names the cause, or is another bug.
+	if res.Verdict == harness.Invalid {
+		all = filter(all, func(l harness.Lead) bool { return l.Kind == harness.LeadRecurringError })
+	}
 
 	hasFollowUp := func(l lead) bool { return len(p.faultsForLead(l).faults) > 0 }
-	for _, found := range append(all, slowRecoveryLeads(res)...) {
+	for _, found := range all {
 		l := newLead(found, e.Round, res)
 		same := filter(append(p.leads(), e.Leads...), func(o lead) bool { return o.Name == l.Name })
 		switch {

@@ -48,6 +48,17 @@ func TestLeadGetsOneTrial(t *testing.T) {
 	}
 }
 
+func TestFailedRunKeepsOnlyItsRecurringErrors(t *testing.T) {
+	res := harness.Result{Verdict: harness.Invalid, Findings: []harness.Finding{{Leads: []harness.Lead{
+		{Kind: harness.LeadLoggedError, Site: "a"}, {Kind: harness.LeadRecurringError, Site: "b"},
+	}}}}
+
+	got := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{}).withLeadsOf(res)
+	if len(got) != 1 || got[0].Name != "recurring-error b" {
+		t.Errorf("got the leads %+v, want only the recurring error", got)
+	}
+}
+
 // withLeadsOf adds a run to the log, and returns its new leads.
 func (p *planner) withLeadsOf(res harness.Result) []result.Lead {
 	e := logEntry{Summary: new(result.RunSummary)}
