@@ -224,7 +224,7 @@ func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
 	e.active = append(e.active, active)
 
 	// A fault that is aimed at a moment of a change has no time for reads before a crash.
-	isAimed := slices.ContainsFunc(e.active, func(other *episodeFault) bool { return other.progress != nil })
+	isAimed := slices.ContainsFunc(e.active, (*episodeFault).CanStay)
 	inject := func() {
 		if !isAimed {
 			e.startCopyReadsBeforeCrash(ctx, f, e.now()+preCrashReadLead, e.faultsOver).Wait()

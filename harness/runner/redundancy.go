@@ -37,7 +37,9 @@ func (r *loadPhase) runRedundancyCheck(ctx context.Context) {
 	defer r.endLoadOnRequest(ctx)()
 
 	c := &redundancyCheck{loadPhase: r, clients: r.newDirectClients(ctx, 0)}
+	stopSampling := r.startCopySampling(ctx)
 	c.takeNodesAway(ctx)
+	stopSampling()
 	c.clients.close()
 
 	r.overload, r.keys, r.hasSkippedRest = stopMeasuring(), c.clients.usedKeys.list(), true
@@ -80,6 +82,7 @@ func (c *redundancyCheck) takeNodesAway(ctx context.Context) {
 func (c *redundancyCheck) underFault(ctx context.Context, f harness.Fault, do func()) {
 	var evidence harness.Evidence
 	stage := c.beginFault()
+	c.startCopyReadsBeforeCrash(ctx, f, c.now()+preCrashReadLead, nil).Wait()
 	c.injectFault(ctx, &f, &evidence, "", 0)
 	c.progress.addActiveFault(f)
 

@@ -198,11 +198,15 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 	return c
 }
 
-// hadCrash reports whether a fault killed a node that then had to keep its copies.
+// hadCrash reports whether a fault killed a node that then had to keep its copies. A crash during a
+// hook does not count, because no read of that time does.
 func (s *copySamples) hadCrash() bool {
+	isHook := func(p *faultPeriod) bool { return p.Does(harness.RunsTask) }
 	return !s.changesMembers() && slices.ContainsFunc(s.kills, func(f *faultPeriod) bool {
-		intact := func(n harness.NodeID) bool { return !s.mayLoseData(n, f.from, f.to) }
-		return slices.ContainsFunc(f.Nodes, intact)
+		return slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
+			ranHook := slices.ContainsFunc(s.restartingFaults(n, f.from, f.from), isHook)
+			return !ranHook && !s.mayLoseData(n, f.from, f.to)
+		})
 	})
 }
 

@@ -40,7 +40,7 @@ hooks:
   compact: {run: [compact], prints: done}
 `
 
-const convergingCopies = "replication: {n: 3, converges: true}"
+const convergingCopies, durableCopies = "replication: {n: 3, converges: true}", "durable-replicas: true"
 
 // An elasticTest is a run of an [elasticStore].
 type elasticTest struct {
@@ -194,7 +194,7 @@ func TestEpisodesPassACorrectElasticStore_Slow(t *testing.T) {
 
 		t.Run(e.Name, func(t *testing.T) {
 			t.Parallel()
-			test := elasticTest{Episode: e.Name, Seed: uint64(i), lines: []string{convergingCopies}}
+			test := elasticTest{Episode: e.Name, Seed: uint64(i), lines: []string{convergingCopies, durableCopies}}
 			if res := test.runWith(t, ""); res.Verdict != harness.Valid {
 				t.Errorf("got %s, want valid: %q", res.Verdict, res.Reasons)
 			}
@@ -265,9 +265,10 @@ func TestRedundancyIsRequiredOnlyIfClaimedOrSeen(t *testing.T) {
 		{needsEveryReplica, "", harness.Unknown, "does not claim to serve then"},
 		{needsEveryReplica, "availability: majority", harness.Invalid, "while n1 was paused"},
 		{deadUntilRestart, "", harness.Unknown, "does not claim to serve then"},
+		{"", durableCopies, harness.Valid, ""},
 	} {
 		res := elasticTest{Test: inEpisode("redundancy"), lines: []string{tt.line}}.runWith(t, tt.defect)
-		if res.Verdict != tt.want || !strings.Contains(res.Reasons[0], tt.reason) {
+		if res.Verdict != tt.want || !strings.Contains(fmt.Sprint(res.Reasons), tt.reason) {
 			t.Errorf("%s, with %q: got %s: %q, want %s with %q",
 				tt.defect, tt.line, res.Verdict, res.Reasons, tt.want, tt.reason)
 		}
