@@ -87,23 +87,19 @@ func inOrder(all []Episode, count int) (order []Episode) {
 	return order
 }
 
-func TestEveryKindHasItsTurnBeforeAnyHasASecond(t *testing.T) {
-	variants := map[string]variant{}
+func TestEveryFamilyHasItsTurnBeforeAnyHasASecond(t *testing.T) {
+	variants, untriedKinds, untriedFamilies := map[string]variant{}, map[string]bool{}, map[string]bool{}
 	for _, v := range possibleVariants() {
-		variants[v.name()] = v
+		variants[v.name()], untriedKinds[v.first.kind], untriedFamilies[v.second.family] = v, true, true
 	}
+	delete(untriedKinds, "") // that is no first fault
 
-	untried, seconds := map[string]bool{}, map[string]bool{}
-	for _, f := range firstFaults {
-		untried[f.kind] = true
+	for _, e := range inOrder(All(5), len(untriedFamilies)) {
+		delete(untriedKinds, variants[e.Name].first.kind)
+		delete(untriedFamilies, variants[e.Name].second.family)
 	}
-	for _, e := range inOrder(All(5), len(secondKinds)) {
-		v := variants[e.Name]
-		delete(untried, v.first.kind)
-		seconds[v.second.name] = true
-	}
-	if len(untried) > 0 || len(seconds) != len(secondKinds) {
-		t.Errorf("got no first fault of the kinds %v, and the second ones %v, want all", untried, seconds)
+	if len(untriedKinds)+len(untriedFamilies) > 0 {
+		t.Errorf("got no first fault of the kinds %v, and no second one of %v", untriedKinds, untriedFamilies)
 	}
 }
 

@@ -24,6 +24,7 @@ func (t aspectTable) aspectsOf(v variant) (all []aspect) {
 		all = append(all, aspect{t[name], weight})
 	}
 
+	add(8, v.second.family)
 	add(8, v.second.name)
 	add(4, v.first.kind)
 	add(4, v.first.name)

@@ -1,6 +1,7 @@
 package episode
 
 import (
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -51,7 +52,8 @@ func (f firstFault) separates() bool { return f.stopsSide() || f.kind == nemesis
 
 // A secondKind is a kind of fault that happens within a first fault, right after it, or alone.
 type secondKind struct {
-	name string
+	name   string
+	family string // the name of the first kind in it
 	// The rest of a clause whose subject is one node, and several nodes. If the kind has no side,
 	// the first is a whole clause.
 	singular, plural string
@@ -70,59 +72,91 @@ var (
 	singleNode = []group{oneNode, otherNode}
 )
 
-// secondKinds has first the kinds that destroy state, and then those that only hold nodes up.
-var secondKinds = []secondKind{
-	{
-		name: "full", singular: "runs out of disk space", plural: "run out of disk space",
-		sides: anySide, add: (*builder).fillDisks,
-	},
-	{name: "restart", singular: "restarts", plural: "restart", sides: anySide, add: restart(nemesis.KillKind)},
-	{name: "power", singular: "loses power", plural: "lose power", sides: anySide, add: restart(nemesis.PowerKind)},
-	{
-		name: "write-errors", singular: "fails every disk write until a restart",
-		plural: "fail every disk write until they restart", sides: anySide, add: (*builder).failWrites,
-	},
-	{name: "wipe", singular: "loses its disk", sides: singleNode, add: (*builder).wipe, losesDisk: true},
-	{
-		name: "rollback", singular: "restarts on an earlier copy of its disk", sides: singleNode,
-		add: (*builder).rollBack, losesDisk: true,
-	},
-	{
-		name: "clock-behind", singular: "starts with its clock behind", sides: singleNode,
-		add: startSkewed(-clockOffset), hitsDead: true,
-	},
-	{
-		name: leaveName, singular: "leaves", sides: singleNode, add: change(leaveName),
-		alsoFirst: nemesis.MembershipKind,
-	},
-	{name: joinName, singular: "a node joins", add: change(joinName), alsoFirst: nemesis.MembershipKind},
-	{
-		name: replaceName, singular: "is replaced", sides: singleNode, add: change(replaceName),
-		alsoFirst: nemesis.MembershipKind, losesDisk: true, hitsDead: true,
-	},
-	{name: "undone", singular: "the change is undone", add: (*builder).undoChange, follows: firstFault.changesMembers},
-	{name: "returns", singular: "that happens again", add: separateAgain(side), follows: firstFault.separates},
-	{
-		name: "moves", singular: "the same happens to other nodes", add: separateAgain(nextSide),
-		follows: firstFault.separates,
-	},
-	{
-		name: "pause", singular: "is paused", sides: singleNode, add: separate(nemesis.PauseKind),
-		alsoFirst: nemesis.PauseKind,
-	},
-	{
-		name: "isolate", singular: "is cut off", sides: singleNode, add: separate(nemesis.PartitionKind),
-		alsoFirst: nemesis.PartitionKind,
-	},
-	{
+// secondKinds has families of kinds that test much the same code of a store. Each family has its
+// turn before any has a second one.
+var secondKinds = slices.Concat(
+	family(
+		secondKind{
+			name: "full", singular: "runs out of disk space", plural: "run out of disk space",
+			sides: anySide, add: (*builder).fillDisks,
+		},
+		secondKind{
+			name: "write-errors", singular: "fails every disk write until a restart",
+			plural: "fail every disk write until they restart", sides: anySide, add: (*builder).failWrites,
+		},
+	),
+	family(
+		secondKind{
+			name: "restart", singular: "restarts", plural: "restart", sides: anySide, add: restart(nemesis.KillKind),
+		},
+		secondKind{
+			name: "power", singular: "loses power", plural: "lose power", sides: anySide,
+			add: restart(nemesis.PowerKind),
+		},
+	),
+	family(
+		secondKind{
+			name: "returns", singular: "that happens again", add: separateAgain(side), follows: firstFault.separates,
+		},
+		secondKind{
+			name: "moves", singular: "the same happens to other nodes", add: separateAgain(nextSide),
+			follows: firstFault.separates,
+		},
+	),
+	family(
+		secondKind{
+			name: "clock-behind", singular: "starts with its clock behind", sides: singleNode,
+			add: startSkewed(-clockOffset), hitsDead: true,
+		},
+		secondKind{
+			name: "clock-ahead", singular: "starts with its clock ahead", sides: singleNode,
+			add: startSkewed(clockOffset), hitsDead: true,
+		},
+	),
+	family(
+		secondKind{name: "wipe", singular: "loses its disk", sides: singleNode, add: (*builder).wipe, losesDisk: true},
+		secondKind{
+			name: "rollback", singular: "restarts on an earlier copy of its disk", sides: singleNode,
+			add: (*builder).rollBack, losesDisk: true,
+		},
+	),
+	family(
+		secondKind{
+			name: leaveName, singular: "leaves", sides: singleNode, add: change(leaveName),
+			alsoFirst: nemesis.MembershipKind,
+		},
+		secondKind{name: joinName, singular: "a node joins", add: change(joinName), alsoFirst: nemesis.MembershipKind},
+		secondKind{
+			name: replaceName, singular: "is replaced", sides: singleNode, add: change(replaceName),
+			alsoFirst: nemesis.MembershipKind, losesDisk: true, hitsDead: true,
+		},
+		secondKind{
+			name: "undone", singular: "the change is undone", add: (*builder).undoChange,
+			follows: firstFault.changesMembers,
+		},
+	),
+	family(
+		secondKind{
+			name: "pause", singular: "is paused", sides: singleNode, add: separate(nemesis.PauseKind),
+			alsoFirst: nemesis.PauseKind,
+		},
+		secondKind{
+			name: "isolate", singular: "is cut off", sides: singleNode, add: separate(nemesis.PartitionKind),
+			alsoFirst: nemesis.PartitionKind,
+		},
+	),
+	family(secondKind{
 		name: "hook", singular: "runs a hook", sides: singleNode, add: (*builder).runHook,
 		alsoFirst: nemesis.OperatorKind,
-	},
-	{
-		name: "clock-ahead", singular: "starts with its clock ahead", sides: singleNode,
-		add: startSkewed(clockOffset), hitsDead: true,
-	},
-	{add: func(*builder, group) {}},
+	}),
+	family(secondKind{add: func(*builder, group) {}}),
+)
+
+func family(kinds ...secondKind) []secondKind {
+	for i := range kinds {
+		kinds[i].family = kinds[0].name
+	}
+	return kinds
 }
 
 func (k secondKind) changesMembers() bool { return k.alsoFirst == nemesis.MembershipKind }
