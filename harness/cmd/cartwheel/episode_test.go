@@ -7,15 +7,17 @@ import (
 )
 
 func TestReplayOfASimulatedEpisodeIsTheSameRun(t *testing.T) {
-	results := t.TempDir()
-	if code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--episode", "partition.restart-side",
-		"--seed", "1", "--results", results); code != exitValid {
-		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitValid, out, stderr)
-	}
+	for _, name := range []string{"partition.restart-side", "join.pause-side.quiet", "redundancy"} {
+		results := t.TempDir()
+		if code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--episode", name,
+			"--seed", "1", "--results", results); code != exitValid {
+			t.Fatalf("%s: got exit code %d, want %d:\n%s\n%s", name, code, exitValid, out, stderr)
+		}
 
-	code, out, stderr := cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
-	if code != exitValid || !strings.Contains(out, "EQUAL: ") {
-		t.Errorf("got exit code %d, want %d and EQUAL:\n%s\n%s", code, exitValid, out, stderr)
+		code, out, stderr := cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
+		if code != exitValid || !strings.Contains(out, "EQUAL: ") {
+			t.Errorf("%s: got exit code %d, want %d and EQUAL:\n%s\n%s", name, code, exitValid, out, stderr)
+		}
 	}
 }
 

@@ -101,6 +101,29 @@ func TestMembersChangeSeveralTimesInARow(t *testing.T) {
 	}
 }
 
+func TestFaultsHitAChangeThatHasBegunAndStays(t *testing.T) {
+	history := simulate(t, suite.Config{Nodes: 4, Settings: "partitions=8"}, func(c *scenario.Cluster) {
+		c.Client("n1", "k").Put("milk")
+
+		added, awaitEnd := c.BeginJoin()
+		Expect(c.Settled()).To(HaveOccurred())
+		c.Pause(added)()
+		awaitEnd()
+		c.Kill(added)()
+
+		c.BeginLeave("n2")()
+		replacement, awaitEnd := c.BeginReplace("n3")
+		awaitEnd()
+		Eventually(c.Client(replacement, "k").Get).Should(ConsistOf("milk"))
+	})
+
+	for node, want := range map[string]bool{"n1": true, "n2": false, "n3": false, "n5": true, "n6": true} {
+		if got := strings.Contains(history, `"f":"replica-read","key":"k","node":"`+node); got != want {
+			t.Errorf("%s had a final read: %t, want %t", node, got, want)
+		}
+	}
+}
+
 func TestWipeEmptiesANode(t *testing.T) {
 	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
 		alice := c.Client("n1", "k")
