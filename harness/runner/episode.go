@@ -211,6 +211,7 @@ func (e *episodeRun) sendUntilChangesEnd(ctx context.Context, number int) {
 
 	for _, f := range changes {
 		f.isOver = true
+		f.stage.advanceTo(faultRecovering) // so that the time limit of a restart counts
 	}
 	e.lastChange = e.now()
 }

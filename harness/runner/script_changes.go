@@ -12,8 +12,7 @@ import (
 func (in *scriptInjection) beginChange(earlier []harness.Fault) {
 	in.progress = in.load.followChange(&in.fault, earlier)
 
-	var injecting sync.WaitGroup // the end of the fault waits for it
-	injecting.Go(func() {
+	in.injecting.Go(func() {
 		in.run()
 		in.progress.noteInjection(in.evidence)
 	})

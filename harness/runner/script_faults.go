@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"cartwheel/harness"
@@ -74,7 +75,10 @@ type scriptInjection struct {
 	evidence harness.Evidence
 	injected chan struct{}
 	isHealed atomic.Bool
-	progress *changeProgress // nil unless the injection has a goroutine of its own
+
+	// for a change of members, whose injection has a goroutine of its own
+	injecting sync.WaitGroup
+	progress  *changeProgress
 }
 
 // admit checks a fault, and adds it to the active ones. The caller must then run the injection.
@@ -120,6 +124,7 @@ func (in *scriptInjection) end(outcome harness.ChangeOutcome) {
 		return
 	}
 	<-in.injected
+	in.injecting.Wait()
 
 	r, f, e := in.load, in.fault, &in.evidence
 	if in.progress != nil {

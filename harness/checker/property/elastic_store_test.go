@@ -28,6 +28,7 @@ const (
 	hookDropsCopies   elasticDefect = "a hook drops copies"
 	diesAtRestart     elasticDefect = "the replica of n3 dies when it restarts"
 	deadUntilRestart  elasticDefect = "the replica of n3 is dead until it restarts"
+	newNodeStaysDown  elasticDefect = "a node that has joined never serves after a restart"
 	needsEveryReplica elasticDefect = "requests need all replicas"
 )
 
@@ -52,11 +53,12 @@ type elasticStore struct {
 }
 
 type elasticNode struct {
-	disk, memory map[string]elasticVersion
-	hints        map[string]elasticVersion
-	hasTornHints bool
-	isDead       bool // its replica; it still coordinates requests
-	isDiskFaulty bool
+	disk, memory   map[string]elasticVersion
+	hints          map[string]elasticVersion
+	hasTornHints   bool
+	isDead         bool // its replica; it still coordinates requests
+	refusesClients bool
+	isDiskFaulty   bool
 }
 
 type elasticVersion struct {
@@ -126,6 +128,7 @@ func (s *elasticStore) Kill(ctx context.Context, n harness.NodeID) error {
 		node := s.node(n)
 		clear(node.memory)
 		node.isDead = s.defect == diesAtRestart && n == "n3"
+		node.refusesClients = s.defect == newNodeStaysDown && n == "n6" && slices.Contains(s.members, n)
 		if s.defect == forgetsAtRestart {
 			clear(node.disk)
 		}
@@ -165,7 +168,7 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.Send(n, n) {
+	if !s.Send(n, n) || s.node(n).refusesClients {
 		return reading, harness.NotDone(errors.New("connection refused"))
 	}
 	s.deliverHints()

@@ -255,6 +255,13 @@ func TestScenarioMeetsBothMomentsOfAChangeWhoseCommandBlocks(t *testing.T) {
 	})
 }
 
+func TestNewNodeMustServeAgainAfterARestart(t *testing.T) {
+	test := elasticTest{Test: inEpisode("join.then-restart-side.quiet"), lines: []string{"startup: 20s"}}
+	if res := test.runWith(t, newNodeStaysDown); !slices.Contains(anomalyKindsOf(res), "unrecovered") {
+		t.Errorf("got %s with %q, want unrecovered: %q", res.Verdict, anomalyKindsOf(res), res.Reasons)
+	}
+}
+
 func TestRedundancyIsRequiredOnlyIfClaimedOrSeen(t *testing.T) {
 	for _, tt := range []struct {
 		defect elasticDefect
