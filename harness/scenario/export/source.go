@@ -190,13 +190,9 @@ func (p *printer) printFaultStep(s step, repeated []string) {
 
 // healVariable names the function that heals a fault: heal, restart, heal2 and so on.
 func (p *printer) healVariable(f *harness.Fault) string {
-	name, number := "heal", 1
-	if f.EndsProcesses() {
-		name = "restart"
-	}
-
+	name, number := healVerb(f), 1
 	for _, s := range p.steps[:slices.IndexFunc(p.steps, func(s step) bool { return s.fault == f })] {
-		if s.fault != nil && !s.heals && s.fault.EndsProcesses() == f.EndsProcesses() {
+		if s.fault != nil && !s.heals && healVerb(s.fault) == name {
 			number++
 		}
 	}
@@ -204,6 +200,16 @@ func (p *printer) healVariable(f *harness.Fault) string {
 		return name
 	}
 	return fmt.Sprint(name, number)
+}
+
+func healVerb(f *harness.Fault) string {
+	switch {
+	case f.Stays():
+		return "awaitEnd"
+	case f.EndsProcesses():
+		return "restart"
+	}
+	return "heal"
 }
 
 func (p *printer) request(r request) string {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/history/calls"
 	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/verdict/failure"
@@ -140,6 +141,10 @@ func hasContexts(p harness.Plan) bool { return p.Terms.Contexts || !p.ThirdParty
 
 // newDraft derives the scenario for an anomaly. all has the calls of its keys and of the nemesis.
 func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (draft, error) {
+	if a.Kind == redundancy.Lost {
+		return draft{}, errors.New(`a scenario cannot check redundancy: keep the run with "cartwheel regress --save"`)
+	}
+
 	storedKey := storedKeys(p, all)
 	d := draft{key: storedKey(cmp.Or(a.Key, fillerKey))}
 
@@ -173,7 +178,9 @@ func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (dr
 	}
 	d.rounds = roundsFor(d)
 	d.hasFreshKeys = d.rounds > 1
-	d.owners, d.others = ownersOf(a.Key, p.Nodes, all)
+	if !slices.ContainsFunc(faults, step.changesMembers) { // otherwise the owners were others at first
+		d.owners, d.others = ownersOf(a.Key, p.Nodes, all)
+	}
 	return d, nil
 }
 
@@ -299,8 +306,10 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 		injected := step{began: inject.Inv.Time, ended: inject.Done.Time, fault: f}
 		healed := step{began: heal.Inv.Time, ended: heal.Done.Time, fault: f, heals: true}
 		if f.Then = heal.Done.Fault.Then; f.Stays() { // the script begins the change, and awaits its end
-			injected.ended, healed.began = injected.began, injected.began
-			healed.ended = cmp.Or(heal.Done.Evidence.ChangeEnded, inject.Done.Time)
+			injected.ended, healed.began, healed.ended = injected.began, injected.began, inject.Done.Time
+			if e := heal.Done.Evidence; e != nil && e.ChangeEnded > 0 {
+				healed.ended = e.ChangeEnded
+			}
 		}
 
 		switch isLater := inject.Inv.Time > until; {
@@ -431,10 +440,12 @@ func prolongOutage(steps []step) {
 	}
 }
 
+func (s step) changesMembers() bool { return s.fault != nil && s.fault.Does(harness.ChangesMembers) }
+
 func roundsFor(d draft) int {
 	least, most := roundsMin, roundsMax
 	for _, s := range d.steps {
-		if s.fault != nil && (s.fault.Does(harness.ChangesMembers) || s.fault.LeavesDamage()) {
+		if s.changesMembers() || s.fault != nil && s.fault.LeavesDamage() {
 			return 1
 		}
 		if s.waitGrowth > 0 {

@@ -160,6 +160,23 @@ const (
 		Disk: &harness.DiskFault{Empty: true, Stays: true}})`
 )
 
+func TestChangeThatStaysNamesNoNodeByItsRole(t *testing.T) {
+	h := testHistory{anomaly: harness.Anomaly{Key: "k"}}
+	h.cite(100, 110, put("n2"))
+	h.fault(1000, 3000, harness.Fault{Kind: "membership", Name: "join", Spare: "n4", Then: harness.ChangeStays})
+	h.add(4000, 4010, harness.Op{F: harness.Owners, Key: "k", Owners: []harness.NodeID{"n2", "n4"}})
+	h.citeFinalRead()
+
+	expectSource(t, h.drafts(t, thirdPartyPlan())[0], `
+		key := "k"
+		c.Client("n2", key).Put("v1")
+		time.Sleep(900 * time.Millisecond)
+		awaitEnd := c.InjectFault(harness.Fault{Kind: "membership", Name: "join", Spare: "n4", Then: "stay"})
+		awaitEnd()
+		time.Sleep(1 * time.Second)
+		without the load on other keys; 1 further request to this key`)
+}
+
 func TestEarlierDiskFaultStaysAndHasSomethingToLose(t *testing.T) {
 	h := testHistory{anomaly: harness.Anomaly{Key: "k", Later: []string{"90000"}}}
 	h.fault(1000, 3000, diskFault("rollback", harness.DiskFault{Old: true}))

@@ -40,6 +40,7 @@
 //
 // Runs share a cluster, each on its own keys, so that the store's logs and tables age. Most
 // patterns use the full cluster, because only there can a fallback node take the place of an owner.
+// Before a cluster that has had faults is stopped, its redundancy is checked (redundancy.go).
 //
 // A bug in crash recovery needs a fault at the right instant, so what counts is the number of
 // faults. Other bugs need a heavy load or a fault that the store detects, and frequent restarts

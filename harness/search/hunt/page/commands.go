@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/plaintext"
@@ -47,7 +48,7 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 
 	save := p.Command(regress+" --save", run)
 	commands = append(commands, huntCommand{Purpose: "keep as a test", Line: save})
-	if !failure.IsDegradation(f.Name) && p.Plan.Target != "" {
+	if !failure.IsDegradation(f.Name) && p.Plan.Target != "" && f.group.Checker != redundancy.Name {
 		export := p.Command("export --anomaly "+plaintext.ShellWord(anomaly)+" --scenario", run)
 		commands = append(commands, huntCommand{Purpose: "write a Go test", Line: export})
 	}
