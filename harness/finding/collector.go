@@ -14,8 +14,8 @@ import (
 const ExamplesMax = 3
 
 // furtherMax is how many violations of a kind are kept in [harness.Anomaly.Further]. With so many,
-// even a fact that half of all keys have is not shared by chance.
-const furtherMax = 12
+// even a fact that three in four keys have is not shared by chance.
+const furtherMax = 24
 
 // A Collector counts anomalies by kind and keeps the best examples of each. Only those
 // get an explanation, since a broken store may yield thousands.

@@ -43,16 +43,25 @@ var errorWords = []string{
 	"invalid", "broken", "unavailable", "unreachable", "dropp",
 }
 
+// harmlessLevels make a line no error, if they are among its first levelWordsMax words.
+var harmlessLevels = []string{"info", "debug", "trace"}
+
+const levelWordsMax = 4
+
 // errorShape returns the words of a line without those that have digits, such as times and ids. It
 // returns "" if the line does not look like an error.
 func errorShape(line string) string {
 	var shape strings.Builder
-	isError := false
+	isError, words := false, 0
 	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	for word := range strings.FieldsFuncSeq(strings.ToLower(line), isSeparator) {
 		if strings.ContainsFunc(word, unicode.IsDigit) {
 			continue
 		}
+		if words++; !isError && words <= levelWordsMax && slices.Contains(harmlessLevels, word) {
+			return ""
+		}
+
 		isError = isError || slices.ContainsFunc(errorWords, func(w string) bool { return strings.HasPrefix(word, w) })
 		if shape.Len() < errorShapeBytesMax {
 			shape.WriteString(word + " ")

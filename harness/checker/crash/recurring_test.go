@@ -52,6 +52,7 @@ func TestErrorRecursOnlyIfFaultsBeganItAndItHasNotStopped(t *testing.T) {
 		{"only for a while", failure, Rules{}, inSeconds(6, 22), ""},
 		{"only twice", failure, Rules{}, inSeconds(38, 39), ""},
 		{"no error", "compacted shard%d", Rules{}, inSeconds(6, 39), ""},
+		{"a harmless level", `{"level":"info","round":%d,"error":null}`, Rules{}, inSeconds(6, 39), ""},
 		{"ignored", failure, Rules{Ignore: []string{"shard"}}, inSeconds(6, 39), ""},
 	} {
 		if got := recurringErrorCounts(tt.rules, &UsualErrors{}, tt.format, tt.isLogged); got != tt.want {

@@ -110,11 +110,13 @@ func (c checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// withClaim lets a finding without cases keep its run from being valid.
+// withClaim gives a valid finding its claim. Without cases, that keeps the run from being valid.
 func withClaim(f harness.Finding, whyUnchecked string) harness.Finding {
+	result := harness.ClaimResult{Name: Name, Outcome: harness.ClaimHeld, Detail: f.Summary, Checked: f.Checked}
 	if f.Unchecked {
-		f.Claims = []harness.ClaimResult{claim.NotChecked(Name, whyUnchecked)}
+		result = claim.NotChecked(Name, whyUnchecked)
 	}
+	f.Claims = []harness.ClaimResult{result}
 	return f
 }
 
@@ -137,8 +139,8 @@ func (c checker) explain(first absence, all []absence) harness.Anomaly {
 		}
 	}
 	if len(spared) > 0 {
-		a.Story = append(a.Story, fmt.Sprintf("Requests failed without any one of %s, and all succeeded without %s. "+
-			"A dead replica is a node whose absence changes nothing.", story.Nodes(needed), story.Nodes(spared)))
+		a.Story = append(a.Story, fmt.Sprintf("Requests failed without any one of %s, and all succeeded without %s.",
+			story.Nodes(needed), story.Nodes(spared)), "If a node's replica is dead, its absence changes nothing.")
 	}
 
 	if first.restart == "" {

@@ -264,6 +264,9 @@ func (b builder) faultRows(faults []harness.FaultRecord) (rows []row) {
 			rows = append(rows, start)
 			continue
 		}
+		if f.Fault.Stays() {
+			healed = cmp.Or(f.Evidence.ChangeEnded, healed)
+		}
 		start.Took = healed - began
 		end := row{
 			importance: min(start.importance, supporting), Fault: f.Fault.ID, Start: healed,
