@@ -105,5 +105,9 @@ func (s *Series) prepareForLaterFaults(p preparedJob, c harness.Cluster) {
 // was valid, and had no fault with lasting effects.
 func (s *Series) Reusable() bool { return !s.series.Impaired() }
 
+// RestoreMembers undoes the changes of members that the last run has left standing. The next run
+// does that too, but takes new nodes if it fails.
+func (s *Series) RestoreMembers(ctx context.Context) error { return s.series.RestoreMembers(ctx) }
+
 // Stop removes the cluster. The next run starts a new one.
 func (s *Series) Stop(ctx context.Context) error { return s.series.Stop(ctx) }

@@ -42,7 +42,8 @@ type pooledCluster struct {
 	stuckAt        time.Time        // when the running round counts as stuck
 	observer       *historyObserver // of the running round
 
-	lastRound round
+	lastRound         round
+	hasChangedMembers bool // a change of that round has stayed
 	// mayCheckRedundancy is set if the nodes have had faults, and all of them must still work.
 	mayCheckRedundancy bool
 }
@@ -208,7 +209,7 @@ func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 		c.seeds = append(c.seeds, r.Seed)
 	}
 	c.pastFaultKinds = failure.Union(c.pastFaultKinds, failure.BegunFaultKinds(res))
-	c.lastRound = r
+	c.lastRound, c.hasChangedMembers = r, slices.ContainsFunc(res.Plan.Schedule, harness.Fault.Stays)
 	c.mayCheckRedundancy = r.isPartOfSearch() && len(c.pastFaultKinds) > 0 && c.isHealthyAfter(res) &&
 		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
 			return f.Fault.Diskless || f.Fault.Does(harness.RunsUserCode)

@@ -126,12 +126,27 @@ func (h *Hunt) giveUpClusters(ctx context.Context, all ...*pooledCluster) (err e
 			}
 		})
 
-		if check != nil {
+		if check != nil && h.restoreMembersForCheck(ctx, c) {
 			h.runRedundancyAttempt(ctx, check, c)
 		}
 		err = errors.Join(err, c.Stop(ctx))
 	}
 	return err
+}
+
+// restoreMembersForCheck reports whether a cluster has its initial members again. Otherwise the
+// check would run on new nodes, and show nothing.
+func (h *Hunt) restoreMembersForCheck(ctx context.Context, c *pooledCluster) bool {
+	say := func(text string) { h.callInLoop(func() { h.Progressf("  seed %d: %s", c.lastRound.Seed, text) }) }
+	if c.hasChangedMembers {
+		say("undoing its change of members, to check the redundancy")
+	}
+
+	err := c.RestoreMembers(ctx)
+	if err != nil {
+		say(h.Job.Secrets.Mask("redundancy was not checked, because the change could not be undone: " + err.Error()))
+	}
+	return err == nil
 }
 
 func (h *Hunt) newRedundancyAttempt(r round, c *pooledCluster) *attempt {
