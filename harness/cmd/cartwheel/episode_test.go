@@ -7,7 +7,12 @@ import (
 )
 
 func TestReplayOfASimulatedEpisodeIsTheSameRun(t *testing.T) {
-	for _, name := range []string{"partition.restart-side", "join.pause-side.quiet", "redundancy"} {
+	names := []string{"join.pause-side.quiet", "partition.restart-side", "redundancy"}
+	if testing.Short() {
+		names = names[:1]
+	}
+
+	for _, name := range names {
 		results := t.TempDir()
 		if code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--episode", name,
 			"--seed", "1", "--results", results); code != exitValid {

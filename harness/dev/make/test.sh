@@ -53,7 +53,8 @@ short() {
 	compile "the tests" -test "$@"
 	total=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' "$@" | wc -w)
 	finished=0 printed=$SECONDS
-	follow show_line show_silence go test -short -vet=off -timeout 15m "$flag" "$@"
+	# The limit is for tests that hang. In .ci/run, a package may get little CPU time for 15 minutes.
+	follow show_line show_silence go test -short -vet=off -timeout 25m "$flag" "$@"
 }
 
 show_line() {
