@@ -40,8 +40,10 @@ type EarlierRuns struct{ runs []*earlierRunKeys }
 // written at most once in any workload.
 func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string, h *batch.History) {
 	writesInEpisode := map[string]int{} // an episode has few keys, and writes some of them only once
-	for r := range h.Requests().Where(func(r batch.Request) bool { return p.Episode != "" && r.Inv.Changes }).All() {
-		writesInEpisode[r.Inv.Key]++
+	if p.Episode != "" {
+		for r := range h.Requests().Where(func(r batch.Request) bool { return r.Inv.Changes }).All() {
+			writesInEpisode[r.Inv.Key]++
+		}
 	}
 
 	acked := h.Requests().Where(func(r batch.Request) bool {

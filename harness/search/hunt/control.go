@@ -31,7 +31,7 @@ func (p *planner) nextControlRun() (round, bool) {
 
 	r := p.faultFreeRound(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
 	r.Nodes, r.Settings = coming.Nodes, coming.Settings
-	if r.Nodes > 0 && r.Nodes == p.offer.SmallestCluster {
+	if r.isOnSmallestCluster(p.offer) {
 		r.useSmallestCluster(p.offer)
 	}
 

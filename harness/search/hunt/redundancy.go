@@ -58,7 +58,7 @@ func (p *planner) redundancyRound(on round, why roundPurpose) (r round, ok bool)
 	r.Seed, r.Episode, r.Nemesis, r.Time = on.Seed, e.Name, e.Nemesis(), e.Length()
 	r.Nodes, r.Settings, r.TimeLimits = on.Nodes, on.Settings, p.userChoices.TimeLimits
 	r.Availability, r.Workload = p.userChoices.Availability, p.redundancyWorkload()
-	if on.Nodes > 0 && on.Nodes == p.offer.SmallestCluster {
+	if on.isOnSmallestCluster(p.offer) {
 		r.useSmallestCluster(p.offer)
 	}
 
@@ -77,9 +77,8 @@ func (p *planner) redundancyWorkload() string {
 
 // toleranceOf returns what is known of the clusters on which a check runs.
 func (h *Hunt) toleranceOf(check round) tolerance {
-	isSmallest := check.Nodes > 0 && check.Nodes == h.offer.SmallestCluster
 	nodes := engine.NodeNames(h.offer.DataNodes)
-	if !isSmallest && redundancy.IsClaimed(h.offer.Availability, nodes, harness.Layout{}) {
+	if !check.isOnSmallestCluster(h.offer) && redundancy.IsClaimed(h.offer.Availability, nodes, harness.Layout{}) {
 		return toleranceClaimed
 	}
 	return h.tolerances[check.clusterShape()]

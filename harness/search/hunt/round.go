@@ -142,6 +142,10 @@ func (r round) valueBytes() int {
 
 func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 
+func (r round) isOnSmallestCluster(o launch.Offer) bool {
+	return r.Nodes > 0 && r.Nodes == o.SmallestCluster
+}
+
 // useSmallestCluster moves the round to the smallest cluster. A claim of availability may count on
 // more nodes.
 func (r *round) useSmallestCluster(o launch.Offer) {

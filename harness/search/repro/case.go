@@ -54,7 +54,7 @@ type Case struct {
 // RunOf returns the run that gave a result. Its folder must still exist.
 func RunOf(res harness.Result) (Run, error) {
 	t, err := engine.LoadTest(res.Dir)
-	return Run{t, schedule.AsRecorded(res.Plan.Schedule)}, err
+	return recordedRun(t, res), err
 }
 
 // SaveEarlierRuns records the earlier runs on the same nodes in dir, the folder of a run.
@@ -81,6 +81,11 @@ func readEarlierRuns(dir string) (runs []Run, err error) {
 	}
 	upgradeStoredRuns(runs)
 	return runs, nil
+}
+
+// recordedRun returns the run that repeats a result.
+func recordedRun(t engine.Test, res harness.Result) Run {
+	return Run{t, schedule.AsRecorded(res.Plan.Schedule)}
 }
 
 // upgradeStoredRuns gives stored runs the current names of their faults, and the outcomes of their
@@ -132,7 +137,7 @@ func (c Case) withRun(r Run) Case { return Case{Failure: c.Failure, AtLeast: c.A
 // DegradationCase returns the case that reproduces the named degradation of a stored run. t is the
 // run's test.
 func DegradationCase(res harness.Result, t engine.Test, name string) (Case, error) {
-	c := Case{Failure: name, Run: Run{t, schedule.AsRecorded(res.Plan.Schedule)}}
+	c := Case{Failure: name, Run: recordedRun(t, res)}
 	if len(c.matchingInstances(res)) == 0 {
 		return c, fmt.Errorf("the run does not show %q: give the whole name that the hunt has printed", name)
 	}
@@ -167,7 +172,7 @@ func (c Case) earlierFaultKinds() []string {
 // the given names matches the anomaly, the case's failure gets that name. Otherwise the failure
 // gets the name that a hunt would propose.
 func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string) (c Case, err error) {
-	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, schedule.AsRecorded(res.Plan.Schedule)}}
+	c = Case{Failure: failure.Name(symptom, nil), Run: recordedRun(t, res)}
 	c.Earlier, err = readEarlierRuns(res.Dir)
 
 	// The earlier runs may turn out to be needless, so the name has only faults of this run.
