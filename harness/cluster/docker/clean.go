@@ -230,18 +230,27 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 	}
 	return errors.Join(
 		each("container", slices.DeleteFunc(slices.Clone(v.containers), engineObject.isSidecar),
-			&done.Containers, func(ctx context.Context, o engineObject) error {
-				return ignoreNotFound(0, cli.ContainerRemove(ctx, o.id, container.RemoveOptions{
-					Force:         true,
-					RemoveVolumes: true,
-				}))
-			}),
+			&done.Containers, func(ctx context.Context, o engineObject) error { return o.removeContainer(ctx, cli) }),
 		v.removeNetworks(ctx, cli, runs, done),
 		each("volume", v.volumes, &done.Volumes, func(ctx context.Context, o engineObject) error {
 			return ignoreNotFound(0, cli.VolumeRemove(ctx, o.id, true))
 		}),
 		v.restoreAttachedNodes(ctx, cli, runs, done),
 	)
+}
+
+// leavingNetwork is a lock that lets one pod at a time leave its network. Engine 20.10 can deadlock
+// for good if several do so at once (https://github.com/moby/moby/pull/42545).
+var leavingNetwork = make(chan struct{}, 1)
+
+func (o engineObject) removeContainer(ctx context.Context, cli *client.Client) error {
+	if o.role == "host" {
+		if err := lock(ctx, leavingNetwork); err != nil {
+			return err
+		}
+		defer unlock(leavingNetwork)
+	}
+	return ignoreNotFound(0, cli.ContainerRemove(ctx, o.id, container.RemoveOptions{Force: true, RemoveVolumes: true}))
 }
 
 // removeNetworks is the part of remove that handles networks.
