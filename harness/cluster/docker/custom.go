@@ -54,6 +54,7 @@ func Pods(o Options) (harness.Cluster, error) {
 		busy: make(chan struct{}, 1),
 	}
 
+	custom.polls.busy = make(chan struct{}, 1)
 	custom.children = map[harness.NodeID]*childWatcher{}
 	for _, n := range c.nodes {
 		custom.children[n] = &childWatcher{busy: make(chan struct{}, 1)}
@@ -67,6 +68,7 @@ type thirdPartyCluster struct {
 	thirdPartyDisks
 	cluster  *Cluster
 	once     setupRunner
+	polls    pollSidecar
 	children map[harness.NodeID]*childWatcher // of the initial nodes
 }
 
@@ -97,6 +99,7 @@ func (c *thirdPartyCluster) Ready(ctx context.Context, n harness.NodeID) error {
 // Stop removes everything that Start made.
 func (c *thirdPartyCluster) Stop(ctx context.Context) error {
 	c.once.close()
+	c.polls.close()
 	if err := c.thirdPartyCapabilities.Stop(ctx); err != nil {
 		return err
 	}
@@ -128,7 +131,7 @@ func (c *thirdPartyCluster) checkServing(ctx context.Context, n harness.NodeID) 
 			"%s is not ready", n)
 	}
 
-	output, status, err := c.Exec(ctx, n, command)
+	output, status, err := c.Poll(ctx, n, command)
 	if err == nil && status != 0 {
 		err = &inject.ExitError{Command: command[0], Status: status, Stderr: output}
 	}

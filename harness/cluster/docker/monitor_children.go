@@ -94,7 +94,6 @@ func (c *thirdPartyCluster) watchChildExits(ctx context.Context, n harness.NodeI
 //
 // Each start of a node has a new PID namespace. Only a sidecar with the power of root on the
 // engine's machine can enter that by itself, which saves starting a container after each restart.
-// So it gets that power only in a cluster whose disk keepers or tracers have it anyway.
 func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningCluster, n harness.NodeID, p *pod) error {
 	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	switch {
@@ -107,11 +106,8 @@ func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningClu
 	var request exits.Request
 	sidecar := r.factory.toolboxSpec("none")
 	sidecar.host.PidMode, sidecar.host.CapAdd = pidNamespaceOf(state.ID), []string{"SYS_PACCT"}
-	if (r.factory.usesLoopDevices || r.tracers.haveStarted()) && c.cluster.kernel().canTrace {
-		request.Container = state.ID
-		sidecar.host.PidMode, sidecar.host.UsernsMode = "host", "host"
-		sidecar.host.CapAdd = append(sidecar.host.CapAdd, "SYS_PTRACE", "SYS_ADMIN")
-		sidecar.host.SecurityOpt = append(sidecar.host.SecurityOpt, unconfined...)
+	if c.hasRootSidecars(r) {
+		request.Container, sidecar = state.ID, r.factory.rootSidecarSpec("SYS_PACCT")
 	}
 
 	// The probe of the engine takes a second, so only a failure calls for it. It says nothing about

@@ -10,6 +10,7 @@
 //	shaper inspect   sends probes, reads packet counters and lists sockets as standard input requests
 //	shaper exits     reports the processes of containers that fail, as standard input requests
 //	shaper account FILE   turns on process accounting for its PID namespace, for "exits"
+//	shaper polls     runs status commands in containers as standard input requests
 //	shaper disk      keeps a disk on a loop device, and cuts its power as standard input requests
 package main
 

@@ -20,6 +20,10 @@ type record struct {
 	failure     string // see [crash.ChildFailureStatus]
 }
 
+// isFailureOfChild reports whether a process has failed whose parent is in the namespace. The
+// parent of a status command is not.
+func (r record) isFailureOfChild() bool { return r.failure != "" && r.parent != 0 }
+
 // decodeRecords decodes the whole records in data, each a struct acct_v3 of acct(5).
 func decodeRecords(data []byte) (all []record, err error) {
 	const versionAt, statusAt, pidAt, parentAt, ageAt, nameAt = 1, 4, 16, 20, 28, 48

@@ -89,7 +89,7 @@ func (w *watch) reportFailures(reports *json.Encoder) (ended bool, err error) {
 	fresh, err := w.readRecords()
 	due := append(w.pending, fresh...)
 	w.pending, ended = nil, slices.ContainsFunc(due, func(r record) bool { return r.pid == 1 })
-	if err != nil || !slices.ContainsFunc(due, func(r record) bool { return r.failure != "" }) {
+	if err != nil || !slices.ContainsFunc(due, record.isFailureOfChild) {
 		return ended, err
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"cartwheel/nemesis/inject/exits"
 	"cartwheel/nemesis/inject/netns"
+	"cartwheel/nemesis/inject/polls"
 	"cartwheel/nemesis/inject/powerloss"
 	"cartwheel/nemesis/inject/shaper"
 	"cartwheel/nemesis/inject/tracer"
@@ -61,6 +62,8 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		return exits.Serve(ctx, []string{"/proc/self/exe", "account"}, in, out)
 	case len(args) == 2 && args[0] == "account":
 		return exits.EnableAccounting(args[1])
+	case len(args) == 1 && args[0] == "polls":
+		return polls.Serve(in, out)
 	case len(args) == 1 && args[0] == "disk":
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it must live to keep its device
 		return powerloss.Serve(ctx, in, out)
@@ -70,7 +73,7 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err
 	}
-	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect|exits|account|disk")
+	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect|exits|account|polls|disk")
 }
 
 // forwardControlRequests sends requests to the server until standard input ends. Each request and
