@@ -24,6 +24,8 @@ type GenContext struct {
 	Only []int      // threads that this generator may use, ascending; nil: all
 	// in an episode: the index of the current round in [Setup.Rounds]
 	Round int
+	// IsProlonged asks for further requests of that round, because nodes are failing.
+	IsProlonged bool
 }
 
 // Thread returns the thread that runs a process.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness/checker/redundancy"
+	"cartwheel/harness/checker/uptime"
 	"cartwheel/nemesis/episode"
 )
 
@@ -59,14 +60,21 @@ func flagsThatAreSet(isSet map[string]bool) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(isSet)), func(flag string) bool { return !isSet[flag] })
 }
 
+// latencyEpisodeRate is the default rate of an episode if the store claims a latency. Without a
+// limit, requests would mostly wait for each other.
+const latencyEpisodeRate = 200
+
 // adaptToEpisode removes from a workload what needs a steady load. It returns an error if the workload
 // or the nodes that hold data rule out an episode.
 func (p *preparation) adaptToEpisode() error {
 	w, store, dataNodes := &p.workload, p.info, episode.DataNodes(p.Nodes, p.Layout)
 	isClaimed := redundancy.IsClaimed(w.Terms.Availability, p.Nodes, p.Layout)
-	w.Terms.Availability, w.KeyIdleTime = "", 0
+	w.KeyIdleTime = 0
 	if p.episode.ChecksRedundancy() { // its own checker reports the outages
 		w.Terms.Availability, w.Terms.ToleratesOneAway, w.Events = "none", isClaimed, nil
+	}
+	if claim, _ := uptime.Parse(w.Terms.Availability); claim.LimitsLatency() {
+		p.Test.Rate = cmp.Or(p.Test.Rate, latencyEpisodeRate)
 	}
 
 	var problems Problems

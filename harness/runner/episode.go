@@ -30,6 +30,11 @@ const (
 	// about twice the time in which the store detects a fault.
 	requestsPerDetectionTime = 150
 
+	// replicationTime is how long a store without anti-entropy gets before a kill. A coordinator
+	// acknowledges a write before it has stored all copies and hints, and nothing else would add
+	// those.
+	replicationTime = time.Second
+
 	faultActionPollEvery = 10 * time.Millisecond
 )
 
@@ -166,10 +171,13 @@ func (r *runState) patienceUnderFault() time.Duration {
 // sendRound sends requests through the nodes that run, until the generator is done or the round has
 // reached its limit.
 func (e *episodeRun) sendRound(ctx context.Context, number int) {
-	e.round = &requestRound{number: number, end: e.now() + e.opts.Episode.Rounds()[number].Limit}
+	e.round = &requestRound{
+		number: number, end: e.now() + e.opts.Episode.Rounds()[number].Limit, service: e.watchService(),
+	}
 	for isDone := false; !isDone && !e.hasEnded(ctx) && e.now() < e.round.end; {
 		isDone = e.startNextOpOfRound(ctx)
 	}
+	e.prolongRoundWhileNodesFail(ctx)
 }
 
 // startNextOpOfRound is [scheduler.startNextOp] on the threads whose nodes are running members.
@@ -218,6 +226,10 @@ func (e *episodeRun) sendUntilChangesEnd(ctx context.Context, number int) {
 
 // inject injects a fault. For a change of members or a hook, it waits only until that is under way.
 func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
+	if f.EndsProcesses() && e.recording.Plan.Store.NoAntiEntropy {
+		e.handleResultsUntil(ctx, e.now()+replicationTime, func() bool { return e.hasEnded(ctx) })
+	}
+
 	active := &episodeFault{Fault: f, stage: e.beginFault()}
 	if takesTime(f) {
 		active.progress = e.followChange(&f, e.activeAndStanding())

@@ -71,8 +71,8 @@ func (r finalRun) Problems() doubt.List {
 func (r finalRun) Note(text string) { r.progress.addNote(text) }
 func (r finalRun) CountStep()       { r.parsed.steps.Add(1) }
 
-func (r finalRun) NoteWait(text string, wait time.Duration) {
-	r.progress.addUndroppableNote(func(p *Progress) { p.Note, p.Waits = text, wait })
+func (r finalRun) NoteWait(text string) {
+	r.progress.addUndroppableNote(func(p *Progress) { p.Note = text })
 }
 
 func (r finalRun) EnterPhase(p harness.Phase, limit time.Duration, note string) {

@@ -159,8 +159,6 @@ type Progress struct {
 	SoFar        string          // see [harness.Result]
 	// Violation is set if Note announces an anomaly that makes the run invalid, whatever follows.
 	Violation *harness.Anomaly
-	// Waits is set if Note announces a wait of this length, in which the run sends few requests.
-	Waits time.Duration
 	// NotServing is set if Note says that this node has not served for a long time after a restart.
 	NotServing harness.NodeID
 }

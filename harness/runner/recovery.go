@@ -302,6 +302,16 @@ func (r *loadPhase) checkReady(ctx context.Context, n harness.NodeID, limit time
 // therefore gets a shorter time to become ready.
 const DefaultStartup = 5 * time.Minute
 
+// readinessPause returns the pause between two checks of a restarted node. It is short if the
+// node's copies are to be read, because repair may refill the node soon after it serves. But a node
+// that an active fault keeps from serving would be asked hundreds of times.
+func (r *loadPhase) readinessPause(waited time.Duration, noActiveFault bool) time.Duration {
+	if r.opts.Workload.CrashReads && (noActiveFault || waited < readinessPollEvery) {
+		return pollPause(waited, crashReadPollEvery)
+	}
+	return pollPause(waited, readinessPollEvery)
+}
+
 // awaitRestartedNode returns nil once a restarted node serves. The startup limit counts from the
 // end of the other active faults. awaitRestartedNode does not wait for a node that has missed the
 // limit before, or has exited.
@@ -310,10 +320,6 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 	nextReminder := began + notReadyNoteEvery
 	_, overdue := r.recoveries.overdueNodes.Load(n)
 	startup, flag := r.restartLimit(n)
-	pauseMax := readinessPollEvery
-	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
-		pauseMax = crashReadPollEvery
-	}
 
 	for deadline := began + startup; ; {
 		noActiveFault := r.recoveries.activeFaults.Load() == 0
@@ -330,7 +336,7 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 		}
 		if err == nil || overdue || r.recoveries.givenUp.Load() || r.now() >= deadline || noActiveFault &&
 			errors.Is(err, harness.ErrEnded) || r.allNodesFailPermanently(ctx, began) ||
-			!ctxtime.Sleep(ctx, pollPause(r.now()-began, pauseMax)) {
+			!ctxtime.Sleep(ctx, r.readinessPause(r.now()-began, noActiveFault)) {
 			return err
 		}
 		if !noted && r.now() >= began+notReadyNoteAfter {

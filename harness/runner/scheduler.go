@@ -42,6 +42,9 @@ type requestRound struct {
 	number  int
 	end     time.Duration
 	threads []int // whose nodes run
+
+	service     *serviceWatch // optional
+	isProlonged bool
 }
 
 // A workerRequest is a worker with its operation.
@@ -211,7 +214,7 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 func (s *scheduler) generatorContext(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
 	if s.round != nil {
-		c.Round, c.Only = s.round.number, s.round.threads
+		c.Round, c.Only, c.IsProlonged = s.round.number, s.round.threads, s.round.isProlonged
 	}
 
 	for t, th := range s.threads {
@@ -360,6 +363,9 @@ func (s *scheduler) recordCompletion(invocation, op harness.Op) harness.Op {
 	s.progress.countCompletion(op.Kind)
 	s.recoveries.noteClientCompletion(op)
 	s.sampleWrite(op)
+	if s.round != nil {
+		s.round.service.noteCompletion(invocation, op)
+	}
 	if s.opts.Workload.Rereads {
 		s.rereads.notePossiblyMissedWrite(op)
 	}

@@ -116,6 +116,8 @@ type roundsGenerator struct {
 	keys     []visitedKey
 	underway map[int]visitProgress // by thread
 	values   int                   // written so far
+
+	extraVisits int // so far, in prolonged rounds
 }
 
 // A visitedKey is what the clients know of a key.
@@ -137,6 +139,10 @@ func (g roundsGenerator) keyCount() int { return episodeKeys - 1 }
 func (g roundsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	for len(g.planned) > 0 && g.planned[0].round < c.Round {
 		g.planned = g.planned[1:]
+	}
+
+	if c.IsProlonged && (len(g.planned) == 0 || g.planned[0].round > c.Round) {
+		g = g.withExtraVisits(c.Round)
 	}
 
 	for _, process := range c.Free {
@@ -169,6 +175,20 @@ func (g roundsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		return g.beginRequest(c, process, v, harness.Get)
 	}
 	return harness.Draw{State: state}, g
+}
+
+// withExtraVisits adds a read and a write through each node to a round that has no visits left.
+func (g roundsGenerator) withExtraVisits(round int) roundsGenerator {
+	var extra []visit
+	for node := range g.nodes {
+		for _, kind := range []visitKind{readOnly, blindPut} {
+			extra = append(extra, visit{g.extraVisits % episodeKeys, round, node, kind})
+			g.extraVisits++
+		}
+	}
+
+	g.planned = append(extra, g.planned...)
+	return g
 }
 
 // freeProcessAt returns a free client of a node. If the round does not use that node, the next one

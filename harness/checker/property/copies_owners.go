@@ -2,18 +2,15 @@ package property
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/story"
-	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
 )
 
@@ -27,37 +24,6 @@ type keyPlacement struct {
 	spare           bool             // the differing copy may be a spare one, on a non-owner
 
 	copiesWithValue, want int // copies that have a value, and how many should
-}
-
-// KeysWithUnconvergedCopies returns the keys whose copies the runner should read again, judging by
-// their last reads. These are the keys with a copy that differs, is missing or could not be read.
-// If the store does not claim that copies converge, such keys are returned only until enough keys
-// have confirmed that the store keeps N copies. Keys for which nodes name conflicting owners are
-// always returned.
-func KeysWithUnconvergedCopies(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
-	s := collectSamples(ctx, terms, h)
-	unsettled, conflicting := make(map[string]bool), make(map[string]bool)
-	var replicated claim.CaseCounter
-	counts := make(replicationCounts)
-	for _, keys := range s.batches() {
-		for _, k := range keys {
-			p := s.finalPlacement(k)
-			p.countReplicationCase(&replicated)
-			counts.add(k, p)
-			if s.conflictingOwnerLists(k) != nil {
-				conflicting[strings.Clone(k.name)] = true
-			} else if p.anomalyKind != "" || p.failedRead != nil && s.successfulReads > 0 {
-				unsettled[strings.Clone(k.name)] = true
-			}
-		}
-	}
-
-	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
-		s.underReplicationDoubts(counts) == nil {
-		return conflicting
-	}
-	maps.Copy(unsettled, conflicting)
-	return unsettled
 }
 
 // finalOwners returns the owners on which the nodes' last answers agree. Only answers between the

@@ -19,17 +19,21 @@ import (
 type elasticDefect string
 
 const (
-	joinSkipsKeys     elasticDefect = "a join skips keys"
-	streamsToMemory   elasticDefect = "streamed keys are only in memory"
-	leaveKeepsCopies  elasticDefect = "old owners keep their copies, and bring them back"
-	acksWithoutDisk   elasticDefect = "a write that the disk refuses stays in memory"
-	tearsHints        elasticDefect = "hints after a failed append are lost"
-	forgetsAtRestart  elasticDefect = "a node forgets its keys when it is killed"
-	hookDropsCopies   elasticDefect = "a hook drops copies"
-	diesAtRestart     elasticDefect = "the replica of n3 dies when it restarts"
-	deadUntilRestart  elasticDefect = "the replica of n3 is dead until it restarts"
-	newNodeStaysDown  elasticDefect = "a node that has joined never serves after a restart"
-	needsEveryReplica elasticDefect = "requests need all replicas"
+	joinSkipsKeys      elasticDefect = "a join skips keys"
+	streamsToMemory    elasticDefect = "streamed keys are only in memory"
+	leaveKeepsCopies   elasticDefect = "old owners keep their copies, and bring them back"
+	acksWithoutDisk    elasticDefect = "a write that the disk refuses stays in memory"
+	tearsHints         elasticDefect = "hints after a failed append are lost"
+	forgetsAtRestart   elasticDefect = "a node forgets its keys when it is killed"
+	hookDropsCopies    elasticDefect = "a hook drops copies"
+	diesAtRestart      elasticDefect = "the replica of n3 dies when it restarts"
+	deadUntilRestart   elasticDefect = "the replica of n3 is dead until it restarts"
+	newNodeStaysDown   elasticDefect = "a node that has joined never serves after a restart"
+	needsEveryReplica  elasticDefect = "requests need all replicas"
+	awaitsEveryReplica elasticDefect = "requests wait for all replicas"
+	failsOverSlowly    elasticDefect = "requests need all replicas for four seconds"
+	hidesKeysOnOneNode elasticDefect = "reads through n4 find nothing"
+	dropsCopyLate      elasticDefect = "n2 drops a copy long after the last write"
 )
 
 // streamTime is how long data moves in a change of members.
@@ -50,6 +54,11 @@ type elasticStore struct {
 	isMoving bool
 	// When the last change began and ended.
 	began, ended time.Time
+
+	lastWrite         time.Time
+	awaySince         time.Time // when a node was first missed; zero while all are there
+	hasDroppedCopy    bool
+	getsSinceLastCopy int
 }
 
 type elasticNode struct {
@@ -166,6 +175,12 @@ func (s *elasticStore) open(_ context.Context, h thirdparty.Hello) (harness.Clie
 
 func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
 	time.Sleep(time.Millisecond)
+	defer func() {
+		if err != nil && s.defect == awaitsEveryReplica {
+			time.Sleep(3 * time.Second)
+		}
+	}()
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.Send(n, n) || s.node(n).refusesClients {
@@ -173,10 +188,9 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	}
 	s.deliverHints()
 
-	owners, quorum := s.ownersOf(op.Key), 2
-	if s.defect == needsEveryReplica {
-		quorum = replicaCount
-	}
+	s.dropCopyIfDue()
+
+	owners, quorum := s.ownersOf(op.Key), s.quorum()
 	reached := slices.DeleteFunc(slices.Clone(owners), func(o harness.NodeID) bool { return !s.reaches(n, o) })
 
 	var found elasticVersion
@@ -184,10 +198,12 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	case op.F == harness.Owners:
 		return harness.Reading{Owners: owners}, nil
 	case op.F == harness.GetLocal:
-		found = s.node(n).get(op.Key)
+		found, s.getsSinceLastCopy = s.node(n).get(op.Key), 0
 	case len(reached) < quorum:
 		return reading, harness.NotDone(errors.New("too few replicas"))
+	case op.F == harness.Get && s.defect == hidesKeysOnOneNode && n == "n4":
 	case op.F == harness.Get:
+		s.getsSinceLastCopy++
 		found = newerOf(s.node(reached[0]).get(op.Key), s.node(reached[1]).get(op.Key))
 	default:
 		return reading, s.write(n, op, reached)
@@ -197,6 +213,35 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 		reading.Siblings = []harness.Sibling{{Value: found.value}}
 	}
 	return reading, nil
+}
+
+// quorum returns how many replicas a request needs now.
+func (s *elasticStore) quorum() int {
+	switch s.defect {
+	case needsEveryReplica, awaitsEveryReplica:
+		return replicaCount
+	case failsOverSlowly:
+		if !slices.ContainsFunc(s.members, func(n harness.NodeID) bool { return !s.Send(n, n) }) {
+			s.awaySince = time.Time{}
+		} else if s.awaySince.IsZero() {
+			s.awaySince = time.Now()
+		}
+		if time.Since(s.awaySince) < 4*time.Second {
+			return replicaCount
+		}
+	}
+	return 2
+}
+
+func (s *elasticStore) dropCopyIfDue() {
+	if s.defect != dropsCopyLate || s.hasDroppedCopy || s.writes == 0 || time.Since(s.lastWrite) < 8*time.Second {
+		return
+	}
+
+	disk := s.node("n2").disk
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(disk)), func(key string) bool { return disk[key].value == "" })
+	delete(disk, keys[len(keys)/2])
+	s.hasDroppedCopy = true
 }
 
 // write stores a version on the owners that it reaches, and a hint if that is not all of them.
@@ -214,7 +259,7 @@ func (s *elasticStore) write(coordinator harness.NodeID, op harness.Op, reached 
 		return harness.NotDone(errors.New("too few disks"))
 	}
 
-	s.writes++
+	s.writes, s.lastWrite = s.writes+1, time.Now()
 	version := elasticVersion{s.writes, op.Value}
 	for _, o := range stored {
 		if node := s.node(o); node.isDiskFaulty {

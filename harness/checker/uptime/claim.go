@@ -79,6 +79,9 @@ func (c Claim) RequiresService() bool {
 	return c.allLiveMustServe || c.majority || c.hasAwayLimit || c.toleratesZoneLoss
 }
 
+// LimitsLatency reports whether the claim has a percentile of latency.
+func (c Claim) LimitsLatency() bool { return c.percentile > 0 }
+
 // ToleratesDown reports whether the remaining nodes of a cluster must serve while the given number
 // of its nodes are down.
 func (c Claim) ToleratesDown(nodes, down int) bool {

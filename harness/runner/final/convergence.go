@@ -47,6 +47,8 @@ type convergenceCheck struct {
 
 	isOfPrefixes  bool // the keys are the prefixes of listings
 	haveDisagreed bool // the keys have disagreed before this round
+	// trustsFirstRound skips repeat until then, because no replica can give another answer.
+	trustsFirstRound bool
 }
 
 // rereadUntilConverged reads the keys, and then those that have not converged, until none is left or
@@ -64,7 +66,7 @@ func (f *keyReader) rereadUntilConverged(
 	for {
 		wrong, err := check.readRound(ctx, keys)
 		now := f.Now()
-		if err == nil && check.repeat != nil {
+		if err == nil && check.repeat != nil && (check.haveDisagreed || !check.trustsFirstRound) {
 			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, check.haveDisagreed)
 		}
 		if w.rounds = append(w.rounds, round{now, len(keys) - len(wrong)}); len(w.rounds) == 1 {

@@ -3,6 +3,7 @@ package final
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +29,7 @@ func (f *keyReader) awaitCopiesConverged(
 		return 0, false, nil
 	}
 
+	equal := map[string]property.EqualCopies{}
 	round := func(ctx context.Context, keys []string) ([]string, error) {
 		for n, errs := range f.readCopies(ctx, keys) {
 			f.node(n).errors = errs
@@ -37,13 +39,15 @@ func (f *keyReader) awaitCopiesConverged(
 		if err != nil {
 			return nil, err
 		}
-		unsettled := property.KeysWithUnconvergedCopies(ctx, w.Terms, h)
-		return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
+		copies := property.CompareFinalCopies(ctx, w.Terms, h)
+		maps.Copy(equal, copies.Equal)
+		return selectKeys(keys, func(key string) bool { return copies.Unconverged[key] }), h.Err()
 	}
 
 	switch claimed := w.Terms.Replication; {
 	case claimed.Converges, claimed.N > 0:
 		keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
+		f.trustEqualCopies(equal)
 		return len(keys), mayConverge && claimed.Converges, err
 	case !w.LocalReads && claimed == harness.Replication{}:
 		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)
@@ -54,19 +58,19 @@ func (f *keyReader) awaitCopiesConverged(
 }
 
 // fullOwnerCheckKeys is for how many keys every node is asked to name the owners.
-const fullOwnerCheckKeys = 100
+const fullOwnerCheckKeys = 32
 
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
 // first call, two nodes name the owners of each key, so that their answers can be compared. All
-// nodes name the owners for the first keys, and for the keys that are read again. readCopies
-// returns each node's errors, see [keyReader.readCopiesOf].
+// nodes name the owners for the first keys, and for the keys that are read again before the
+// final reads. readCopies returns each node's errors, see [keyReader.readCopiesOf].
 func (f *keyReader) readCopies(ctx context.Context, keys []string) (failed map[harness.NodeID][]string) {
 	nodes := f.Members()
 	last := make([][]string, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
 		namesOwners := func(key int) bool {
-			return f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2
+			return f.rounds == 0 && (f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2)
 		}
 		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
 	}

@@ -105,8 +105,8 @@ func (r *phase) readEarlierRuns(ctx context.Context, current harness.ReplicaRead
 	}
 }
 
-// readEarlierRun reads the keys of an earlier run through every node. Until the deadline, it
-// rereads each key for which no node has given the expected answer.
+// readEarlierRun reads each key of an earlier run through one node. Until the deadline, it rereads
+// through every node each key for which no node has given the expected answer.
 func (r *phase) readEarlierRun(
 	ctx context.Context, e *earlierRunKeys, nodes []harness.NodeID, deadline time.Duration,
 ) {
@@ -121,25 +121,35 @@ func (r *phase) readEarlierRun(
 		left = slices.Concat(left, e.deleted) // a damaged or old disk may lack a tombstone
 	}
 
-	for ok {
+	firstKey := r.opts.Stream("earlier nodes").IntN(max(len(nodes), 1))
+	for isFirst := true; ok; isFirst = false {
 		var shown sync.Map // by key
 		var reading sync.WaitGroup
-		for _, n := range nodes {
-			reading.Go(func() {
-				r.readEarlierKeysViaNode(ctx, reader, n, e.plan.Terms.Prefix, left, &shown)
-			})
+		for i, n := range nodes {
+			puts := left
+			if isFirst {
+				puts = everyNth(left, len(nodes), (firstKey+i)%len(nodes))
+			}
+			reading.Go(func() { r.readEarlierKeysViaNode(ctx, reader, n, e.plan.Terms.Prefix, puts, &shown) })
 		}
 		reading.Wait()
 		left = slices.DeleteFunc(slices.Clone(left), func(put harness.Op) bool {
 			_, ok := shown.Load(put.Key)
 			return ok
 		})
-		ok = len(left) > 0 && r.Now() < deadline && ctxtime.Sleep(ctx, r.opts.ConvergeLimit/6)
+		ok = len(left) > 0 && (isFirst || r.Now() < deadline && ctxtime.Sleep(ctx, r.opts.ConvergeLimit/6))
 	}
 
 	if reader != nil && len(left) == 0 {
 		r.deleteSomeEarlierRunKeys(ctx, e, target, reader, nodes)
 	}
+}
+
+func everyNth(puts []harness.Op, n, first int) (selected []harness.Op) {
+	for i := first; i < len(puts); i += n {
+		selected = append(selected, puts[i])
+	}
+	return selected
 }
 
 // readEarlierKeysViaNode reads keys of an earlier run through one node, and adds each key with the

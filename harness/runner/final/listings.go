@@ -49,6 +49,7 @@ func (f *keyReader) listUntilConverged(
 	prefixes, mayConverge, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
 		convergenceCheck{
 			readRound: l.listRound, repeat: l.repeatListings, isOfPrefixes: true, haveDisagreed: haveDisagreed,
+			trustsFirstRound: f.equal.coverAll(f.load.Keys),
 		})
 	return len(prefixes), mayConverge, err
 }

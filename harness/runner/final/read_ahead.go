@@ -67,8 +67,8 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) (covered int) 
 	var reading sync.WaitGroup
 	read := func(key string) bool {
 		nodes, err := f.reader.Replicas(ctx, f.opts.Cluster, key)
-		for _, n := range f.sortDamagedLast(nodes) {
-			if f.isDamaged(n) {
+		for i, n := range f.sortDamagedLast(f.equal.inOrderOfReads(key, nodes)) {
+			if f.isDamaged(n) || i > 0 && f.equal.needsOneRead(key) {
 				break
 			}
 			if f.skipReason(n, key, f.node(n).errors) != nil || !f.takesRepeatedReads(n) {

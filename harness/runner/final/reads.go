@@ -38,6 +38,7 @@ type keyReader struct {
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
 
+	equal             equalCopies
 	disagreements     disagreements
 	indeterminateKeys *[]string // see [keyReader.keysWithIndeterminateWrites]
 
@@ -136,7 +137,7 @@ func (f *keyReader) watchUntilDeadline(
 	if f.opts.neverRepairs() {
 		what = "all keys have been read"
 	}
-	f.NoteWait(what+"; reading them again when --settle has passed", deadline-f.Now())
+	f.NoteWait(what + "; reading them again when --settle has passed")
 
 	for {
 		unsteady, err := f.sampleUntil(ctx, deadline, f.repeatAndCheckReads, f.load.Keys)
@@ -145,6 +146,9 @@ func (f *keyReader) watchUntilDeadline(
 		}
 		if len(unsteady) > 0 {
 			f.noteBrokenAgreement()
+			f.equal.forget(unsteady)
+		} else {
+			f.forgetChangedCopies(ctx)
 		}
 
 		left, mayConverge, err = f.awaitValuesConverged(ctx, deadline, unsteady)
@@ -165,7 +169,7 @@ func (f *keyReader) awaitValuesConverged(
 	}
 
 	keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{
-		readRound: f.readRound, repeat: f.repeatAndCheckReads, stillWait: f.withoutHopelessKeys,
+		readRound: f.readRound, repeat: f.repeatReadsInDoubt, stillWait: f.withoutHopelessKeys,
 		haveDisagreed: len(unsteady) > 0,
 	})
 	if err == nil && !mayConverge && f.opts.Observed {
@@ -230,7 +234,10 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 	if f.opts.Workload.UnconvergedKeys == nil {
 		return left, nil
 	}
-	defer func() { f.noteRound(answers, left) }()
+	defer func() {
+		f.noteRound(answers, left)
+		f.equal.forget(left)
+	}()
 
 	left, err = f.unconvergedKeys(ctx, keys)
 	if err != nil || len(left) == 0 || !f.opts.neverRepairs() {

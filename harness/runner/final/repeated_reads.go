@@ -119,6 +119,7 @@ func (f *keyReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewAns
 			continue
 		}
 
+		f.equal.compare(done)
 		isNew := f.answers.add(key, done.CopyState())
 		hasNewAnswer = hasNewAnswer || isNew
 

@@ -16,7 +16,7 @@ import (
 )
 
 // readOnReplicas reads a key on all its replicas, and returns their distinct answers. A damaged node
-// need not answer.
+// need not answer. It stops after one read that shows the key's [equalCopies].
 func (f *keyReader) readOnReplicas(ctx context.Context, key string) (distinct []string, allAnswered bool, err error) {
 	allAnswered = true
 	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
@@ -28,6 +28,10 @@ func (f *keyReader) readOnReplicas(ctx context.Context, key string) (distinct []
 			allAnswered = allAnswered && f.isDamaged(n)
 		} else if answer := op.CopyState(); f.answers.add(key, answer) {
 			distinct = append(distinct, answer)
+		}
+
+		if f.equal.compare(op); f.equal.needsOneRead(key) {
+			break
 		}
 	}
 
@@ -52,7 +56,7 @@ func (f *keyReader) replicasOf(ctx context.Context, key string) (nodes []harness
 		f.AddProblem(doubt.Other, "replicas of key %q are not known: %v", key, err)
 		return nil
 	}
-	return nodes
+	return f.equal.inOrderOfReads(key, nodes)
 }
 
 // newFinalRead returns the invocation of a final read, and the workload's own operation for it, if

@@ -1,0 +1,121 @@
+package final
+
+import (
+	"context"
+	"hash/crc32"
+	"maps"
+	"slices"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/property"
+)
+
+// fullyReadKeys is how many keys with equal copies are still read like any other. They show whether
+// some node answers with something else than the copies, as from a stale cache.
+const fullyReadKeys = 24
+
+// equalCopies has the keys whose local copies were equal before the final reads. Any replica gives
+// the same answer for such a key, so one read through one node is enough if it shows those copies.
+type equalCopies struct {
+	byKey     map[string]property.EqualCopies
+	fullyRead map[string]bool
+}
+
+// trustEqualCopies lets the final reads rely on the copies of some keys.
+func (f *keyReader) trustEqualCopies(byKey map[string]property.EqualCopies) {
+	// The workload's own checks may need an answer from every node.
+	w := f.opts.Workload
+	hasOwnChecks := w.FinalRead != nil || w.UnconvergedKeys != nil && !w.UnconvergedPerKey
+	if len(byKey) <= fullyReadKeys || !f.opts.Observed || hasOwnChecks {
+		return
+	}
+
+	f.equal = equalCopies{byKey: byKey, fullyRead: map[string]bool{}}
+	for _, key := range sampleKeys(f.opts.Stream("equal copies"), slices.Sorted(maps.Keys(byKey)), fullyReadKeys) {
+		f.equal.fullyRead[key] = true
+	}
+}
+
+func (e equalCopies) needsOneRead(key string) bool {
+	_, isEqual := e.byKey[key]
+	return isEqual && !e.fullyRead[key]
+}
+
+// coverAll reports whether the copies of all keys are equal.
+func (e equalCopies) coverAll(keys []string) bool { return len(keys) > 0 && len(e.byKey) == len(keys) }
+
+// compare takes a final read. Once a read differs from equal copies, no copies are trusted any
+// more.
+func (e equalCopies) compare(read harness.Op) {
+	copies, isEqual := e.byKey[read.Key]
+	if read.Kind != harness.OK {
+		delete(e.byKey, read.Key)
+	} else if isEqual && !copies.AreShownBy(read) {
+		clear(e.byKey)
+	}
+}
+
+// forget makes the final reads treat some keys like any other.
+func (e equalCopies) forget(keys []string) {
+	for _, key := range keys {
+		delete(e.byKey, key)
+	}
+}
+
+// inOrderOfReads spreads the single reads over the nodes. All rounds of a key begin with the same
+// node, because checkers detect a new round when a node is read again.
+func (e equalCopies) inOrderOfReads(key string, nodes []harness.NodeID) []harness.NodeID {
+	if e.byKey == nil || len(nodes) == 0 {
+		return nodes
+	}
+	first := crc32.ChecksumIEEE([]byte(key)) % uint32(len(nodes))
+	return slices.Concat(nodes[first:], nodes[:first])
+}
+
+// repeatReadsInDoubt is [keyReader.repeatAndCheckReads] for the keys that need more than one read.
+func (f *keyReader) repeatReadsInDoubt(ctx context.Context, keys []string) (wrong []string, err error) {
+	readOnce := selectKeys(keys, f.equal.needsOneRead)
+	wrong, err = f.repeatAndCheckReads(ctx, withoutKeys(keys, readOnce))
+	if err == nil && len(readOnce) > 0 && len(f.equal.byKey) == 0 { // those reads have just ended the trust
+		var more []string
+		more, err = f.repeatAndCheckReads(ctx, readOnce)
+		wrong = append(wrong, more...)
+	}
+
+	f.equal.forget(wrong)
+	return wrong, err
+}
+
+// forgetChangedCopies reads the equal copies again, because a late write may have reached one.
+func (f *keyReader) forgetChangedCopies(ctx context.Context) {
+	keys, nodes := selectKeys(f.load.Keys, f.equal.needsOneRead), f.Members()
+	changed := make([][]string, len(nodes))
+
+	var reading sync.WaitGroup
+	for i, n := range nodes {
+		reading.Go(func() {
+			held := selectKeys(keys, func(key string) bool { return slices.Contains(f.equal.byKey[key].Nodes, n) })
+			changed[i] = f.changedCopiesOf(ctx, n, held)
+		})
+	}
+	reading.Wait()
+	f.equal.forget(slices.Concat(changed...))
+}
+
+// changedCopiesOf counts all further keys as changed after a read has failed.
+func (f *keyReader) changedCopiesOf(ctx context.Context, n harness.NodeID, keys []string) (changed []string) {
+	readCopy, done := f.OpenCopyReader(ctx, n)
+	defer done()
+
+	for i, key := range keys {
+		read := readCopy(harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}, false)
+		if read.Kind != harness.OK {
+			return append(changed, keys[i:]...)
+		}
+		if !f.equal.byKey[key].AreShownBy(read) {
+			changed = append(changed, key)
+		}
+	}
+	return changed
+}
