@@ -80,26 +80,32 @@ func inOrder(all []Episode, count int) (order []Episode) {
 	}
 
 	for range count {
-		next := Next(candidates)
+		next := Next(candidates, 0)
 		i := slices.IndexFunc(all, func(e Episode) bool { return e.Name == next.Name })
 		order, candidates[i].Runs, candidates[i].Turn = append(order, next), 1, 1
 	}
 	return order
 }
 
-func TestEveryFamilyHasItsTurnBeforeAnyHasASecond(t *testing.T) {
+func TestFirstEpisodesHaveEveryKindAndEveryFamily(t *testing.T) {
 	variants, untriedKinds, untriedFamilies := map[string]variant{}, map[string]bool{}, map[string]bool{}
 	for _, v := range possibleVariants() {
-		variants[v.name()], untriedKinds[v.first.kind], untriedFamilies[v.second.family] = v, true, true
+		variants[v.name()], untriedFamilies[v.second.family] = v, true
+		for _, kind := range v.kinds() {
+			untriedKinds[kind] = true
+		}
 	}
-	delete(untriedKinds, "") // that is no first fault
+	delete(untriedFamilies, "") // that is no fault
 
-	for _, e := range inOrder(All(5), len(untriedFamilies)) {
-		delete(untriedKinds, variants[e.Name].first.kind)
+	const mostTellingPairs = 3 // which may repeat a family before the others have had their turn
+	for _, e := range inOrder(All(5), len(untriedFamilies)+mostTellingPairs) {
+		for _, kind := range variants[e.Name].kinds() {
+			delete(untriedKinds, kind)
+		}
 		delete(untriedFamilies, variants[e.Name].second.family)
 	}
 	if len(untriedKinds)+len(untriedFamilies) > 0 {
-		t.Errorf("got no first fault of the kinds %v, and no second one of %v", untriedKinds, untriedFamilies)
+		t.Errorf("got no fault of the kinds %v, and no second one of %v", untriedKinds, untriedFamilies)
 	}
 }
 

@@ -62,8 +62,10 @@ type secondKind struct {
 
 	alsoFirst string // the kind of the first faults that do the same, if any
 	losesDisk bool
-	hitsDead  bool                  // it can happen to a node that the first fault has killed
-	follows   func(firstFault) bool // if set, it happens only after the end of these first faults
+	// needsRequests says that the fault shows little unless requests follow.
+	needsRequests bool
+	hitsDead      bool                  // it can happen to a node that the first fault has killed
+	follows       func(firstFault) bool // if set, it happens only after the end of these first faults
 }
 
 // The sides that a second fault can hit.
@@ -75,16 +77,14 @@ var (
 // secondKinds has families of kinds that test much the same code of a store. Each family has its
 // turn before any has a second one.
 var secondKinds = slices.Concat(
-	family(
-		secondKind{
-			name: "full", singular: "runs out of disk space", plural: "run out of disk space",
-			sides: anySide, add: (*builder).fillDisks,
-		},
-		secondKind{
-			name: "write-errors", singular: "fails every disk write until a restart",
-			plural: "fail every disk write until they restart", sides: anySide, add: (*builder).failWrites,
-		},
-	),
+	family(secondKind{
+		name: "full", singular: "runs out of disk space", plural: "run out of disk space",
+		sides: anySide, add: (*builder).fillDisks,
+	}),
+	family(secondKind{
+		name: "write-errors", singular: "fails every disk write until a restart",
+		plural: "fail every disk write until they restart", sides: anySide, add: (*builder).failWrites,
+	}),
 	family(
 		secondKind{
 			name: "restart", singular: "restarts", plural: "restart", sides: anySide, add: restart(nemesis.KillKind),
@@ -97,20 +97,21 @@ var secondKinds = slices.Concat(
 	family(
 		secondKind{
 			name: "returns", singular: "that happens again", add: separateAgain(side), follows: firstFault.separates,
+			needsRequests: true,
 		},
 		secondKind{
 			name: "moves", singular: "the same happens to other nodes", add: separateAgain(nextSide),
-			follows: firstFault.separates,
+			follows: firstFault.separates, needsRequests: true,
 		},
 	),
 	family(
 		secondKind{
 			name: "clock-behind", singular: "starts with its clock behind", sides: singleNode,
-			add: startSkewed(-clockOffset), hitsDead: true,
+			add: startSkewed(-clockOffset), hitsDead: true, needsRequests: true,
 		},
 		secondKind{
 			name: "clock-ahead", singular: "starts with its clock ahead", sides: singleNode,
-			add: startSkewed(clockOffset), hitsDead: true,
+			add: startSkewed(clockOffset), hitsDead: true, needsRequests: true,
 		},
 	),
 	family(

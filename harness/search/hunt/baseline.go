@@ -98,7 +98,7 @@ func (p *planner) nextSmokeTest() (round, bool) {
 		return round{}, false
 	}
 
-	r, done := p.faultFreeRound(forTrialStart, largeValueLoadTime), len(p.roundsFor(forTrialStart))
+	r, done := p.faultFreeRound(forTrialStart, sweepLoadTime), len(p.roundsFor(forTrialStart))
 	r.OnBaseline = done == 0
 	if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
 		r.Workload = kv.Unique

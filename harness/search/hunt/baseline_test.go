@@ -108,7 +108,7 @@ func TestRegressionStaysUntilItIsFixed(t *testing.T) {
 		for night, c := range []struct {
 			faulty  string
 			replays int
-		}{{"new", 8}, {"new", 2}, {"", 5}, {"", 0}} {
+		}{{"new", 8}, {"new", 2}, {"", 2}, {"", 0}} {
 			r, out := huntWithBaseline(t, "old", file, c.faulty)
 			if (r.Verdict == harness.Valid) != (c.faulty == "") || strings.Count(out, ", replay of") != c.replays {
 				t.Errorf("night %d: got %s, want %d replays and a valid hunt only without the bug\n%s",

@@ -28,14 +28,26 @@ var (
 	errEnough = errors.New("the hunt did not need the rest of the run")
 )
 
-// timeLeft returns the time until loads are ended, so that the hunt usually ends within a tenth of
-// its budget.
-func (p *planner) timeLeft() time.Duration {
+// timeLeft returns the time until the loads of the search are ended, so that the hunt usually ends
+// with its budget.
+func (p *planner) timeLeft() time.Duration { return p.timeLeftWithout(runEndTime + p.closingTime()) }
+
+// timeLeftWithout returns what is left of the budget, apart from some time at its end.
+func (p *planner) timeLeftWithout(end time.Duration) time.Duration {
 	budget := p.part.Plan.Budget
 	if budget == 0 {
 		return p.loadTimeBeforeDeadline()
 	}
-	return min(max(budget/2, min(budget, budget+budget/10-runEndTime))-p.elapsed, p.loadTimeBeforeDeadline())
+	return min(max(budget/2, budget-end)-p.elapsed, p.loadTimeBeforeDeadline())
+}
+
+// closingTime returns how long it takes to give up a cluster. A check of redundancy takes about as
+// long as an episode.
+func (p *planner) closingTime() time.Duration {
+	if _, checksRedundancy := p.redundancyEpisode(); !checksRedundancy {
+		return 0
+	}
+	return p.episodeTime()
 }
 
 // replayAndShrinkReserve returns the time that the search leaves for replays and shrinking.
@@ -61,43 +73,23 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	runsSeed := slices.ContainsFunc(p.running, func(r round) bool { return !r.isControl() && p.isMainRound(r) })
+	runsSeed := slices.ContainsFunc(p.running, func(r round) bool { return !r.isControl() })
 	return !runsSeed && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
-// isMainRound reports whether a round is of the sort that the hunt needs for a verdict.
-func (p *planner) isMainRound(r round) bool { return !r.isSideRound() || p.runsOnlyEpisodes() }
+// completedSeeds counts the seeds that were not cut off.
+func (p *planner) completedSeeds() int { return p.part.Tally.Seeds - p.part.Tally.EndedEarly }
 
-// completedSeeds counts the seeds of main rounds that were not cut off.
-func (p *planner) completedSeeds() int {
-	others := filter(p.log, func(e *logEntry) bool {
-		return !p.isMainRound(e.Round) && !e.Extra && !e.Summary.EndedEarly
-	})
-	return p.part.Tally.Seeds - p.part.Tally.EndedEarly - len(others)
-}
-
-// replaysDisplacedSearch reports whether replays have taken the time of the first few seeds, up to the
-// one with every kind of fault. Those seeds may then use a fifth of the overtime, or old failures could
+// replaysDisplacedSearch reports whether replays have taken the time of the first few seeds, which
+// try every kind of fault. Those seeds may then use a fifth of the overtime, or old failures could
 // keep new ones from being found.
 func (p *planner) replaysDisplacedSearch() bool {
 	if p.usableOvertime() == 0 || min(p.timeLeft()+p.overtime/5, p.loadTimeBeforeDeadline()) <= 0 {
 		return false
 	}
 
-	var searched time.Duration
-	for _, e := range p.log {
-		if e.Round.Purpose != forComparison && p.isMainRound(e.Round) {
-			searched += e.Took
-		}
-	}
-	return searched < p.part.Plan.Budget*2/3 && p.awaitsRoundWithEveryKind()
-}
-
-// awaitsRoundWithEveryKind reports whether the round that follows the first draw, and tries the
-// remaining kinds of fault, is still to come.
-func (p *planner) awaitsRoundWithEveryKind() bool {
-	return p.hasSeed && !p.runsOnlyEpisodes() && p.drawnRoundCount() <= 1 &&
-		len(p.faultsOfUnverifiedKinds(expandFaultChoices(p.offer.Faults), 0)) > 0
+	searched := p.timeSpentOn(func(r round) bool { return r.Purpose != forComparison })
+	return searched < p.part.Plan.Budget*2/3 && p.awaitsUntriedKind()
 }
 
 // searchHasPriority reports whether replays must wait until each kind of fault has been tried. A
@@ -109,14 +101,11 @@ func (p *planner) searchHasPriority() bool {
 // endsWithBudget reports whether the load of a round that begins now ends with the budget. A round
 // that decides whether the hunt has a verdict at all does not.
 func (p *planner) endsWithBudget(r round) bool {
-	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
-		return false
-	}
-	if r.isLongPartition() && r.countsAsSeedRun() && p.mayExceedBudgetForLongPartitions() {
-		return false
+	if r.WasCrowdedOut || r.Limit != "" && r.MayHaveEffect(dataMovingEffects) {
+		return false // only a whole repeat shows whether the store is to blame
 	}
 	if r.countsAsSeedRun() {
-		return !p.isMainRound(r) || !p.needsSeedForVerdict() && !p.searchHasPriority()
+		return !p.needsSeedForVerdict() && !p.searchHasPriority()
 	}
 	return r.Purpose == forControl || r.Purpose == forComparison
 }
@@ -127,7 +116,9 @@ func (p *planner) timeLimit(r round) time.Duration {
 	case !p.endsWithBudget(r):
 		return p.loadTimeBeforeDeadline()
 	case r.UsesOvertime:
-		return min(p.timeLeft()+p.usableOvertime(), p.loadTimeBeforeDeadline())
+		return min(p.timeLeftWithout(0)+p.usableOvertime(), p.loadTimeBeforeDeadline())
+	case r.Purpose == forComparison: // a verdict may depend on it
+		return p.timeLeftWithout(0)
 	}
 	return p.timeLeft()
 }
@@ -140,12 +131,12 @@ func (p *planner) usableOvertime() time.Duration {
 	return p.overtime
 }
 
-// medianRunTimeAndOverhead returns the median length of the seeds' runs, and the same without their
-// loads.
+// medianRunTimeAndOverhead returns the median length of the seeds' runs with a steady load, and
+// the same without their loads.
 func (p *planner) medianRunTimeAndOverhead() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
-		if e.Summary != nil && !e.Extra && !e.Summary.EndedEarly && p.isMainRound(e.Round) {
+		if e.Summary != nil && !e.Extra && !e.Summary.EndedEarly && !e.Round.isEpisode() {
 			lengths = append(lengths, e.Took)
 			overheads = append(overheads, e.Took-e.Summary.Record.Spent[result.LoadActivity])
 		}

@@ -32,7 +32,7 @@ func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 
 func TestLastRoundLeavesTimeForASlowEnd(t *testing.T) {
 	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
-	p.part.Plan.Budget = 200 * time.Second
+	p.part.Plan.Budget = 215 * time.Second
 	r := round{Purpose: forSearch, Time: time.Minute}
 	p.recordValidRound(r, 40*time.Second)
 	if got := p.faultDeadline(r); got != 30*time.Second {

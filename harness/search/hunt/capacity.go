@@ -7,75 +7,61 @@ import (
 	"cartwheel/harness/runner/monitor"
 )
 
+// A run mostly waits: for the store to detect a fault, to recover, and to settle. So several
+// clusters share the processors, by one rule. A further cluster may run if the processors have been
+// idle for half of what a cluster uses. If that spoils a run, one cluster fewer runs for the rest
+// of the hunt.
+
 const (
-	capacityPollInterval = 15 * time.Second // between changes of the number of clusters
+	capacityPollInterval = 5 * time.Second
 	clustersMax          = 6
-	// Another cluster starts if the idle processor time is this share of what a cluster uses, and
-	// this much memory is available. One is given up if the processors were seldom idle: clients
-	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
-	idleShareToGrow, idleShareToShrink = 0.75, 0.08
-	memoryRoom                         = 3 << 30
-	// With less idle time no round begins beside the final reads of another. They would take the
-	// processors from each other, and gain nothing.
-	idleShareToOverlap = 0.5
-	// After a measurement without room, so many with room are ignored. A fault that blocks the
-	// clients leaves the machine idle only for a while.
-	growthCooldownSamples = 3
+	idleShareToGrow      = 0.5     // of what one cluster uses
+	memoryRoom           = 3 << 30 // bytes that must be available for a further cluster
 )
 
-// A clusterCountLimiter decides how many clusters run at a time. It begins with one.
-type clusterCountLimiter struct {
-	extraClusters  int // than one
-	last           monitor.MachineUsage
-	measuredAt     time.Time
-	growthCooldown int     // see growthCooldownSamples
-	busyShare      float64 // of the processors' time, at the last measurement
-	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
-	starting bool
+// A clusterLimit decides how many clusters run at a time.
+type clusterLimit struct {
+	now, most  int
+	last       monitor.MachineUsage
+	measuredAt time.Time
 }
 
-// measure measures the machine, if that is due.
-func (c *clusterCountLimiter) measure() {
-	if time.Since(c.measuredAt) >= capacityPollInterval {
-		c.measuredAt = time.Now()
-		c.adjust(monitor.MeasureMachine(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
+// newClusterLimit returns a limit that begins with one cluster, or that stays at the user's number.
+func newClusterLimit(fixed int) clusterLimit {
+	if fixed > 0 {
+		return clusterLimit{now: fixed, most: fixed}
 	}
+	return clusterLimit{now: 1, most: min(max(runtime.GOMAXPROCS(0), 2), clustersMax)}
+}
+
+// update measures the machine, if that is due. A measurement counts only if all allowed clusters
+// were running, and none was starting: nodes that start mostly wait, which hides what they will
+// use.
+func (c *clusterLimit) update(isRepresentative bool) {
+	if !isRepresentative {
+		c.last, c.measuredAt = monitor.MeasureMachine(), time.Now()
+	} else if time.Since(c.measuredAt) >= capacityPollInterval {
+		c.measuredAt = time.Now()
+		c.adjust(monitor.MeasureMachine())
+	}
+}
+
+func (c *clusterLimit) adjust(usage monitor.MachineUsage) {
+	idle, isKnown := usage.IdleSince(c.last)
+	c.last = usage
+	if isKnown && idle >= idleShareToGrow*(1-idle)/float64(c.now) && c.hasMemoryForCluster() {
+		c.now = min(c.now+1, c.most)
+	}
+}
+
+// lower takes one cluster away for good.
+func (c *clusterLimit) lower() {
+	c.now = max(1, c.now-1)
+	c.most = c.now
 }
 
 // hasMemoryForCluster reports whether another cluster fitted at the last measurement, if there was
 // one.
-func (c *clusterCountLimiter) hasMemoryForCluster() bool {
+func (c *clusterLimit) hasMemoryForCluster() bool {
 	return c.last.Total == 0 || c.last.AvailableBytes >= memoryRoom
-}
-
-// hasIdleShare reports whether the processors were idle for at least a share of the time, and another
-// cluster fitted into memory, at the last measurement.
-func (c *clusterCountLimiter) hasIdleShare(share float64) bool {
-	return 1-c.busyShare >= share && c.hasMemoryForCluster()
-}
-
-func (c *clusterCountLimiter) adjust(now monitor.MachineUsage, most int) {
-	before, starting := c.last, c.starting
-	c.starting = false
-	c.last = now
-	idle, known := now.IdleSince(before)
-	if !known {
-		return
-	}
-
-	short := idle < idleShareToShrink || now.AvailableBytes < memoryRoom/2
-	if short {
-		c.extraClusters = max(0, c.extraClusters-1)
-	}
-
-	c.busyShare = 1 - idle
-	switch {
-	case idle < idleShareToGrow*(1-idle)/float64(1+c.extraClusters) || now.AvailableBytes < memoryRoom:
-		c.growthCooldown = growthCooldownSamples
-	case starting:
-	case c.growthCooldown > 0:
-		c.growthCooldown--
-	default:
-		c.extraClusters = min(most-1, c.extraClusters+1)
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
@@ -22,12 +21,6 @@ const (
 	// controlBytesMax is the same for a control run, whose values would slow every later restart and
 	// test nothing more.
 	controlBytesMax = 16 << 20
-	// stuckAfter is how much longer than its load a round may take until it no longer counts as
-	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
-	// unless the machine is busy.
-	stuckAfter = 90 * time.Second
-	// overlapWaitMin is the shortest wait of a round for which another begins on a busy machine.
-	overlapWaitMin = 8 * time.Second
 )
 
 // A pooledCluster is the nodes of consecutive rounds.
@@ -39,7 +32,6 @@ type pooledCluster struct {
 	runs           []repro.Run // the same, for replays
 	pastFaultKinds []string    // of the faults that its nodes have had
 	bytes          int
-	stuckAt        time.Time        // when the running round counts as stuck
 	observer       *historyObserver // of the running round
 
 	lastRound         round
@@ -76,75 +68,12 @@ func (c *pooledCluster) canRun(r round) bool {
 	return r.countsAsSeedRun() || containsAll(failure.FaultKinds(r.Faults), c.pastFaultKinds)
 }
 
-// clusterPool keeps track of the clusters of a hunt, and decides how many may run.
+// clusterPool keeps track of the clusters of a hunt.
 type clusterPool struct {
-	offer             launch.Offer
-	fixedClusterCount int // fixed number of clusters; 0: as many as the machine has room for
-
-	capacity            clusterCountLimiter
-	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
-	idle, busy          []*pooledCluster
-	hasBeenUsed         bool
-	externalFaultKinds  []string // of the faults of nodes that the hunt cannot replace
-}
-
-// limit returns how many clusters may be in use.
-func (all *clusterPool) limit() int {
-	if all.fixedClusterCount > 0 {
-		return all.fixedClusterCount
-	}
-
-	all.capacity.measure()
-	return 1 + all.capacity.extraClusters
-}
-
-// hasRoom reports whether another round may start beside those that are running. A round mostly
-// waits once its load has ended, so one such round does not count.
-func (all *clusterPool) hasRoom(running int) bool {
-	if !all.offer.StartsNodes {
-		return false
-	}
-
-	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].observer.waiting.Load()
-	if onlyWaits && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
-		return true
-	}
-	if all.concurrentRoundsMax > 0 && running >= all.concurrentRoundsMax {
-		return false
-	}
-
-	waits := func(c *pooledCluster) bool {
-		return c.observer.loadEnded.Load() || time.Now().After(c.stuckAt)
-	}
-	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.answered.Load() }) {
-		all.capacity.starting = true
-	}
-
-	limit := all.limit()
-	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 &&
-		all.capacity.hasIdleShare(idleShareToOverlap) {
-		running--
-	}
-	return running < limit
-}
-
-// isLightReplay reports whether the round is a replay that may leave room on the machine for another.
-func (r round) isLightReplay() bool {
-	return r.Purpose == forComparison && !r.isHeavy()
-}
-
-// replaysAtOnce returns how many light replays may run at a time. Replays that mostly wait for faults
-// can run in pairs even on a small machine. Those that wait for processors would only slow each other.
-func (all *clusterPool) replaysAtOnce() int {
-	if !all.offer.StartsNodes {
-		return 1
-	}
-
-	limit := all.limit()
-	if all.fixedClusterCount == 0 && all.capacity.hasIdleShare(idleShareToOverlap) {
-		return max(limit, 2)
-	}
-	return limit
+	offer              launch.Offer
+	limit              clusterLimit
+	idle, busy         []*pooledCluster
+	externalFaultKinds []string // of the faults of nodes that the hunt cannot replace
 }
 
 // acquire returns the oldest cluster that suits a round, or one that has not been started. The
@@ -170,18 +99,17 @@ func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluste
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
 
-	c.observer, c.stuckAt = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
-	all.busy, all.hasBeenUsed = append(all.busy, c), true
+	c.observer, all.busy = seen, append(all.busy, c)
 	return c, all.removeSurplus(r)
 }
 
 // removeSurplus removes the idle clusters that are not worth keeping once a round has begun, and
 // returns them. A replay keeps only a cluster for the other build's replays.
 func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
-	room := max(0, all.limit()-len(all.busy))
-	if r.Purpose == forComparison && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
+	room := max(0, all.limit.now-len(all.busy))
+	if r.Purpose == forComparison && all.limit.most > 1 && all.limit.hasMemoryForCluster() {
 		room = 1
-	} else if all.offer.SmallestCluster > 0 && r.isPartOfSearch() { // the two sizes take turns
+	} else if r.isOnSmallestCluster(all.offer) && r.isPartOfSearch() { // the next round needs the full size
 		room++
 	}
 
@@ -273,9 +201,6 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 func (all *clusterPool) release(c *pooledCluster, keep bool) {
 	if !all.offer.StartsNodes {
 		all.externalFaultKinds = c.pastFaultKinds
-	}
-	if c.observer.overloaded.Load() && all.fixedClusterCount == 0 { // that can keep an outage from counting
-		all.concurrentRoundsMax = max(1, len(all.busy)-1)
 	}
 	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
 	if keep {

@@ -7,25 +7,21 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
 )
 
-const (
-	// faultFreeTime is the longest load of a control run without faults.
-	faultFreeTime = 10 * time.Second
-	// The control run with large values needs only a few writes.
-	largeValueLoadTime, largeValueRate = 2 * time.Second, 50
-)
+// faultFreeTime is the longest load of a control run without faults.
+const faultFreeTime = 6 * time.Second
 
 // nextControlRun is the source of the runs without faults that precede the seeds. A failure that
 // needs no fault would otherwise be blamed on one, or pass for a known failure. Final reads come
 // after all faults, so their evidence cannot show this.
 func (p *planner) nextControlRun() (round, bool) {
 	coming, ok := p.nextSeed()
-	if !ok || p.timeLeft() <= 0 || coming.Nemesis == engine.NoNemesis && coming.UpgradeFrom == "" {
+	isFaultFree := coming.Nemesis == engine.NoNemesis && coming.UpgradeFrom == ""
+	if !ok || p.timeLeft() <= 0 || isFaultFree && !coming.isControl() {
 		return round{}, false
 	}
 
@@ -35,7 +31,6 @@ func (p *planner) nextControlRun() (round, bool) {
 		r.useSmallestCluster(p.offer)
 	}
 
-	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
 	due := coming.workloads()
 	if !p.offer.StartsNodes { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
@@ -67,26 +62,8 @@ func (p *planner) faultFreeRound(why roundPurpose, load time.Duration) round {
 	r.Seed, r.Time, r.Workload = p.seed, load, p.offer.Workloads[0]
 	r.Nemesis, r.UpgradeFrom, r.Episode = engine.NoNemesis, "", ""
 	r.Overlap, r.FaultTime, r.GapTime = "", 0, 0
+	r.EndsAtHang = why == forControl && p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
 	return r
-}
-
-// nextLargeValueControl is the source of one short control run with the largest values, on the nodes
-// of the last control run. It has several workloads, so that a failure is not named after one.
-func (p *planner) nextLargeValueControl() (round, bool) {
-	controls := p.roundsFor(forControl)
-	if len(controls) == 0 || slices.ContainsFunc(controls, func(r *round) bool { return r.Form == largeValues }) ||
-		slices.ContainsFunc(p.running, round.isControl) || p.stoppedByFailFast() || p.loadTimeBeforeDeadline() <= 0 {
-		return round{}, false
-	}
-
-	r := round{Test: controls[len(controls)-1].Test, Purpose: forControl, EndsAtHang: controls[0].EndsAtHang}
-	quick := func(name string) bool { return p.offer.Traits[name].KeyIdleTime == 0 && name != "scan" }
-	r.Workload = joinWorkloads(filter(p.workloadsAccepting(harness.AdjustValueSize, p.mixableWorkloads()), quick))
-	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeValueLoadTime)
-	setDefault(&r.Rate, float64(min(largeValueRate, max(5, valueByteRateMax/p.offer.ValueLimit))))
-	r.OpsUntil = r.opsMax()
-	r.skipAvailabilityIfHeavy()
-	return r, p.userChoices.ValueSize == "" && !p.runsOnlyEpisodes() && p.offer.StartsNodes && r.Workload != ""
 }
 
 // faultsForNextDraw returns the faults for the next draw. Every second draw leaves out the faults
@@ -186,7 +163,8 @@ func (p *planner) withoutCrashingWorkloads(workloads []string) []string {
 	}
 
 	// The turns go on from hunt to hunt, because a short hunt has only a few draws.
-	theirTurn := (p.earlier.Planned[drawCountKey]+p.drawnRoundCount()+1)%keepCrashingWorkloadsEvery == 0
+	draws := p.earlier.Planned[drawCountKey] + p.timesChosenInThisHunt(drawCountKey)
+	theirTurn := (draws+1)%keepCrashingWorkloadsEvery == 0
 	if p.comparison != nil && p.firstDraw { // an old crash must not delay a regression
 		theirTurn = false
 	}

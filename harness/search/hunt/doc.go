@@ -15,9 +15,9 @@
 // log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
 // own.
 //
-// Further clusters run beside those rounds. Up to two go through the episodes (episodes.go). An
-// extra cluster helps to try every kind of fault, and then gets the untried crash points, and
-// rounds of rapid faults (rapid.go).
+// The search goes wide before it goes deep: a sweep of short rounds (sweep.go), then episodes
+// (episodes.go), and then long runs with many faults (draws.go). Rounds run side by side on as many
+// clusters as the machine has room for (capacity.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the

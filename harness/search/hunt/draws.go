@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/search/hunt/result"
 )
 
@@ -18,77 +17,30 @@ import (
 // faultTurnsMin faults. Shorter rounds would spend most of their time on the final reads.
 const faultTurnsTargetTime, faultTurnsMin = 40 * time.Second, 5
 
-// unverifiedKindTriesMax is the number of rounds after which a kind that was never verified loses
-// its priority.
-const unverifiedKindTriesMax = 2
-
 // settingsCycle is the time in which each value of a setting has its turn, in a hunt of ten minutes.
 const settingsCycle = 9 * time.Minute
 
 // drawCountKey is the name under which the planner counts its draws.
 const drawCountKey = "draws"
 
-// nextUntriedKind is the source that tries every kind of fault once in each hunt. It may use the
-// time that other sources leave for shrinking.
-func (p *planner) nextUntriedKind() (round, bool) {
-	if !p.mayStartSeed(0) {
-		return round{}, false
-	}
-	if p.firstDraw {
-		return p.drawNextRound(p.loadTimeLeft(0))
-	}
-
-	for tries := range unverifiedKindTriesMax {
-		for _, offered := range [][]namedFault{p.faultsForNextDraw(), expandFaultChoices(p.offer.Faults)} {
-			untried := p.faultsOfUnverifiedKinds(offered, tries)
-			order := []*faultPattern{everyKindPattern, movingDataPattern, inTurn, damagedFilesPattern}
-			if possible := p.supportedPatterns(order, untried); len(possible) > 0 {
-				return p.drawRound(p.selectFaults(possible[0], untried, p.loadTimeLeft(0)), offered), true
-			}
-		}
-	}
-	return round{}, false
-}
-
-// faultsOfUnverifiedKinds returns the faults whose kind has not been verified, after at most so
-// many tries.
-func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []namedFault {
-	drawn := p.roundsFor(forSearch)
-	return filter(faults, func(f namedFault) bool {
-		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
-		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
-			p.part.Tally.Tried[result.FaultRowName(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
-			!slices.ContainsFunc(p.running, func(r round) bool { return !r.isSideRound() && hasKind(&r) })
-	})
-}
-
-// nextDraw is the source of new rounds: first the opening, and then what was tried least.
+// nextDraw is the source of new rounds: first the opening, and then what was tried least. It
+// prefers a pattern that fits into the time that is left.
 func (p *planner) nextDraw() (round, bool) {
 	if !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
-	return p.drawNextRound(p.loadTimeLeft(p.replayAndShrinkReserve()))
-}
 
-// drawNextRound draws a round whose load should fit into the time that is left.
-func (p *planner) drawNextRound(left time.Duration) (round, bool) {
-	s, offered := p.strategy(), p.faultsForNextDraw()
-	var order []*faultPattern
-	due := map[*faultPattern]int{}
-	for _, pt := range s.opening {
-		if due[pt]++; p.timesChosen(pt.name) < due[pt] {
-			order = append(order, pt)
-		}
-	}
-
+	s, offered, left := p.strategy(), p.faultsForNextDraw(), p.loadTimeLeft(p.replayAndShrinkReserve())
+	order := filter(s.opening, func(pt *faultPattern) bool { return p.timesChosen(pt.name) == 0 })
 	order = append(order, rankByLeastTried(p, patterns, func(pt *faultPattern) (float64, []string) {
-		return s.weight(pt), []string{pt.name}
+		return p.patternWeight(pt), []string{pt.name}
 	})...)
 	if order = p.supportedPatterns(order, offered); len(order) == 0 {
 		return round{}, false
 	}
+
 	i := slices.IndexFunc(order, func(pt *faultPattern) bool { return pt.budgetNeeded <= left })
-	return p.drawRound(p.selectFaults(order[max(i, 0)], offered, left), offered), true
+	return p.drawRound(forSearch, p.selectFaults(order[max(i, 0)], offered, left), offered), true
 }
 
 // supportedPatterns returns the patterns that the store supports with some of the given faults.
@@ -132,7 +84,7 @@ func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.
 }
 
 // drawRound completes an outline to a round, and counts its choices.
-func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
+func (p *planner) drawRound(why roundPurpose, s faultSelection, offered []namedFault) round {
 	s = p.addCompanionFaults(s, offered)
 	p.chosen[drawCountKey]++
 	p.chosen[s.name]++
@@ -144,7 +96,7 @@ func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 	}
 
 	workloads := p.withoutCrashingWorkloads(p.chooseWorkloads(s.faultPattern))
-	r := p.newRound(forSearch)
+	r := p.newRound(why)
 	r.Form = chooseLeastTried(p, p.dataForms(s, workloads), func(form string) (float64, []string) {
 		weight := cmp.Or(patternWeightOverrides[s.faultPattern][form], formWeights[form])
 		return weight, []string{s.name + " with " + form, form}
@@ -209,15 +161,18 @@ func (p *planner) mixableWorkloads() []string {
 
 // newRound returns a round for the next seed. It has the user's choices, and the size and the
 // settings whose turn it is.
-func (p *planner) newRound(why roundPurpose) round {
+func (p *planner) newRound(why roundPurpose) round { return p.newRoundInLaterTurn(why, 0) }
+
+// newRoundInLaterTurn is newRound with the size and the settings that are so many turns ahead.
+func (p *planner) newRoundInLaterTurn(why roundPurpose, turns int) round {
 	r := round{Test: p.userChoices, Purpose: why, Choices: p.chosen}
 	r.Seed = p.seed
 	if len(p.offer.Sizes) > 0 && r.Nodes == 0 {
-		r.Nodes = chooseByTurn(p, "nodes", p.offer.Sizes)
+		r.Nodes = chooseByTurn(p, "nodes", p.offer.Sizes, turns)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(p.offer.Values)) {
-		r.Settings = append(r.Settings, name+"="+chooseByTurn(p, name, p.offer.Values[name]))
+		r.Settings = append(r.Settings, name+"="+chooseByTurn(p, name, p.offer.Values[name], turns))
 	}
 	return r
 }
@@ -225,7 +180,7 @@ func (p *planner) newRound(why roundPurpose) round {
 // chooseByTurn returns the value of a setting whose turn it is, and counts it. A turn lasts minutes,
 // so that rounds can share a cluster. The first cycle begins with the value that earlier hunts have
 // had least. Later cycles have a random order, which combines the values of different settings.
-func chooseByTurn[T any](p *planner, setting string, values []T) T {
+func chooseByTurn[T any](p *planner, setting string, values []T, turnsAhead int) T {
 	name := func(value T) string { return fmt.Sprint(setting, "=", value) }
 	values = slices.SortedStableFunc(slices.Values(values), func(a, b T) int {
 		return p.earlier.Planned[name(a)] - p.earlier.Planned[name(b)]
@@ -234,7 +189,7 @@ func chooseByTurn[T any](p *planner, setting string, values []T) T {
 		values = shuffledCopy(rand.New(rand.NewPCG(cycle, uint64(crc32.ChecksumIEEE([]byte(setting))))), values)
 	}
 
-	turn := p.part.Number + int(p.elapsed/(settingsCycle/time.Duration(len(values))))
+	turn := turnsAhead + p.part.Number + int(p.elapsed/(settingsCycle/time.Duration(len(values))))
 	value := values[turn%len(values)]
 	p.chosen[name(value)]++
 	return value

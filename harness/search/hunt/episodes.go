@@ -2,7 +2,7 @@ package hunt
 
 import (
 	"cmp"
-	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -13,20 +13,36 @@ import (
 // allEpisodes is the value of --episode with which a hunt runs every episode, and nothing else.
 const allEpisodes = "all"
 
-const (
-	// episodeClustersMax is how many clusters run episodes beside the other rounds.
-	episodeClustersMax = 2
-	// quickEpisodeMax is about twice what an episode of a light store takes on an idle machine.
-	quickEpisodeMax = 25 * time.Second
-)
+// unusualKeysEpisodeEvery is the interval of the episodes with unusual keys. Hints and transfers
+// may encode keys in their own way.
+const unusualKeysEpisodeEvery = 5
 
 // episodeCountKey is the name under which the planner counts an episode's runs.
 func episodeCountKey(name string) string { return "episode " + name }
 
 func (p *planner) runsOnlyEpisodes() bool { return p.userChoices.Episode != "" }
 
+// episodeKinds returns the kinds of fault that the possible episodes have.
+func (p *planner) episodeKinds() (kinds []string) {
+	for _, f := range p.offer.Faults {
+		hasKind := func(e episode.Episode) bool { return engine.ListsFaultKind(e.Nemesis(), f.Kind) }
+		if slices.ContainsFunc(p.possibleEpisodes(), hasKind) {
+			kinds = append(kinds, f.Kind)
+		}
+	}
+	return kinds
+}
+
 // possibleEpisodes returns the episodes that the store supports and the user allows.
 func (p *planner) possibleEpisodes() []episode.Episode {
+	// The loop asks every second, and the offer seldom changes.
+	if offer := fmt.Sprint(p.offer.Faults, p.offer.Workloads, p.offer.Diskless); offer != p.episodesOffer {
+		p.episodes, p.episodesOffer = p.selectPossibleEpisodes(), offer
+	}
+	return p.episodes
+}
+
+func (p *planner) selectPossibleEpisodes() []episode.Episode {
 	user, offered := p.userChoices, expandFaultChoices(p.offer.Faults)
 	if user.Time > 0 || len(user.FlagsThatExcludeEpisodes()) > 0 || p.episodeWorkload() == "" {
 		return nil
@@ -91,71 +107,30 @@ func (p *planner) nextEpisode() (round, bool) {
 		}
 	}
 
-	e, r := episode.Next(candidates), p.newRound(forEpisode)
+	e, r := episode.Next(candidates, p.part.Plan.First), p.newRound(forEpisode)
 	r.Episode, r.Nemesis, r.Time, r.Workload = e.Name, e.Nemesis(), e.Length(), p.episodeWorkload()
 	r.Choices[episodeCountKey(e.Name)]++
 	if !p.offer.StartsNodes {
 		setDefault(&r.Rate, usualRate)
+	} else if !p.plainKeys && (len(p.roundsFor(forEpisode))+1)%unusualKeysEpisodeEvery == 0 {
+		r.UnusualKeys = true
 	}
 	return r, true
 }
 
-// episodeTimes returns how long the hunt's episodes have taken, in order.
-func (p *planner) episodeTimes() (times []time.Duration) {
+// episodeTime returns how long an episode usually takes.
+func (p *planner) episodeTime() time.Duration {
+	var times []time.Duration
 	for _, e := range p.log {
 		if e.Round.Purpose == forEpisode && e.Summary != nil && !e.Summary.EndedEarly {
 			times = append(times, e.Took)
 		}
 	}
-	return times
-}
-
-// wasLastEpisodeQuick reports whether the machine copes with its clusters, even if it is never idle.
-func (p *planner) wasLastEpisodeQuick() bool {
-	times := p.episodeTimes()
-	return len(times) > 0 && times[len(times)-1] <= quickEpisodeMax
+	return cmp.Or(median(times), runEndTime+2*p.offer.Notice)
 }
 
 // hasTimeForEpisode reports whether an episode that begins now is likely to end within the budget.
 func (p *planner) hasTimeForEpisode() bool {
-	needed := cmp.Or(median(p.episodeTimes()), runEndTime+2*p.offer.Notice)
 	return p.hasSeed && !p.stoppedByFailFast() &&
-		(p.timeLeft()-p.replayAndShrinkReserve() > needed || p.runsOnlyEpisodes() && p.needsSeedForVerdict())
-}
-
-// nextOverdueEpisode is the source of episodes for a hunt that has no room for their own cluster. They
-// then take turns with the other rounds, and get two fifths of the time.
-func (p *planner) nextOverdueEpisode() (round, bool) {
-	var spent time.Duration
-	for _, took := range p.episodeTimes() {
-		spent += took
-	}
-
-	if p.firstDraw || 5*spent > 2*p.elapsed || slices.ContainsFunc(p.running, round.isEpisode) {
-		return round{}, false
-	}
-	return p.nextEpisode()
-}
-
-// scheduleEpisode begins an episode on a cluster of its own, if the machine has room for it.
-func (h *Hunt) scheduleEpisode(ctx context.Context) {
-	if ctx.Err() != nil || h.Budget == 0 || !h.hasRoomForEpisode() {
-		return
-	}
-
-	r, ok := h.planner.nextFrom(h.elapsed(), roundsOf(h.running), (*planner).nextEpisode)
-	if ok && len(h.planner.workloadsWithoutControl(r.workloads())) == 0 {
-		h.startRound(ctx, r, &h.episodeClusters)
-	}
-}
-
-// hasRoomForEpisode reports whether a further episode may run. The longer rounds would soon take all
-// idle time, so once the machine has had room for episodes, they keep one cluster.
-func (h *Hunt) hasRoomForEpisode() bool {
-	running := len(h.episodeClusters.busy)
-	if running == 0 && h.episodeClusters.hasBeenUsed {
-		return !slices.ContainsFunc(roundsOf(h.running), round.needsWholeMachine) &&
-			h.clusters.capacity.hasMemoryForCluster()
-	}
-	return running < episodeClustersMax && h.mayRunBesideOthers()
+		(p.timeLeft()+runEndTime-p.replayAndShrinkReserve() > p.episodeTime() || p.needsSeedForVerdict())
 }

@@ -44,10 +44,6 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		e.Round.Faults = append([]harness.Fault{}, a.Plan.Schedule...)
 	}
 
-	if _, took := restartsOf(a.Result); len(took) > 0 {
-		e.RestartTime = max(median(took), 1)
-	}
-
 	e.Round.Choices = nil
 	if r.isPartOfSearch() && !a.cutOff {
 		e.Round.Choices = choicesMade(r, a.Result)
@@ -77,6 +73,9 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		h.noteRedundancyCheck(&e, a)
 	} else if e.Extra {
 		e.Summary = new(result.OnlyFailures(*e.Summary, "control runs and replays"))
+		if r.isControl() {
+			e.Summary.Tried = sweptFormRows(a)
+		}
 	}
 
 	coversFaults := r.isPartOfSearch() && r.Pattern != rapidFaultsPattern.name && !r.isRedundancyCheck()

@@ -121,7 +121,7 @@ func TestSentencesOfARunDecideNothingInItsEntry(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{}
-			h.Workloads = []string{"delete"}
+			h.Workloads, h.Job.Time = []string{"delete"}, 30*time.Second
 			addBug(s)
 			s.hunt(t, h, "kill=one", 1)
 
@@ -197,7 +197,7 @@ func TestNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 		} {
 			s := newFakeStore()
 			s.drops = func(string) bool { return s.restarts.Swap(0) > 0 }
-			h.StateFile, h.First, h.Shrink = file, uint64(100*night), 1
+			h.StateFile, h.First, h.Shrink, h.Job.Time = file, uint64(100*night), 1, 20*time.Second
 			h.Budget = []time.Duration{70 * time.Second, time.Hour, time.Hour}[night]
 			r, out := s.hunt(t, h, "kill=one", 2)
 			state, _ := readState(file, "fake")

@@ -54,8 +54,7 @@ type Hunt struct {
 	log               *result.Log[logEntry]
 	planner           *planner
 	clusters          clusterPool
-	rapidClusters     clusterPool // see rapid.go
-	episodeClusters   clusterPool // see episodes.go
+	closingClusters   int // see [Hunt.giveUpIdleClusters]
 	crashPoints       *crashpoint.Queue
 	running           []*attempt
 	checking          []*attempt // of redundancy; each runs in the place of a running attempt, or after all
@@ -153,7 +152,7 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	case h.Workers > 1 && h.offer.Exclusive:
 		return fmt.Errorf("%w: --workers %d: the fixed addresses in the compose file allow only "+
 			"one cluster at a time", program.ErrUsage, h.Workers)
-	case h.offer.Exclusive:
+	case h.offer.Exclusive, !h.offer.StartsNodes:
 		h.Workers = 1
 	}
 
@@ -237,9 +236,13 @@ func (h *Hunt) recordAndPrintOffer(p *result.Plan) {
 	}
 
 	planned := newPlanner(o, h.Job.Test, nil)
+	planned.plainKeys = h.PlainKeys
 	p.Episodes, p.OnlyEpisodes = len(planned.possibleEpisodes()), planned.runsOnlyEpisodes()
 	for _, pt := range planned.possibleLongPartitions(faults) {
 		p.Offered = append(p.Offered, result.SituationRowName(pt.name))
+	}
+	for _, form := range planned.sweptDataForms() {
+		p.Offered = append(p.Offered, result.SituationRowName(form))
 	}
 
 	for _, w := range o.UnsupportedWorkloads {

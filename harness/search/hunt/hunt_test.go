@@ -3,6 +3,7 @@ package hunt
 //cartwheel:test sim sampled
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -20,13 +21,16 @@ import (
 
 func TestFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 3)
-		if r.Tally.Valid != 3 || r.Tally.Tried["fault partition=rotating"].Runs == 0 ||
+		const seeds = wideEpisodes + 5 // with the sweep, the long partition and some draws
+		h := &Hunt{}
+		h.Job.Rate = 100
+		r, out := newFakeStore().hunt(t, h, "partition=isolate+rotating,kill,pause", seeds)
+		if r.Tally.Valid != seeds || r.Tally.Tried["fault partition=rotating"].Runs == 0 ||
 			!slices.Contains(r.Plan.Faults, "kill=all") || r.Tally.Spent[result.LoadActivity] < time.Minute ||
 			r.Tally.Keys["deleted while a node was unreachable"] == 0 ||
 			slices.ContainsFunc(r.Rows(), func(row result.Row) bool { return row.Runs == 0 }) ||
 			!slices.Contains(r.Plan.Unavailable, "workload counter") {
-			t.Errorf("want 3 valid runs that cover every row, got %+v\n%s", r, out)
+			t.Errorf("want %d valid runs that cover every row, got %+v\n%s", seeds, r, out)
 		}
 	})
 }
@@ -70,7 +74,7 @@ func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{FailFast: failFast}
 			otherRun, control := interrupt.ForRun(t.Context())
-			other := &attempt{control: control}
+			other := &attempt{control: control, observer: newHistoryObserver(round{})}
 			addOther := sync.OnceFunc(func() {
 				h.callInLoop(func() { h.running = append(h.running, other) })
 				time.AfterFunc(time.Hour, func() { h.callInLoop(func() { h.running = nil }) })
@@ -100,16 +104,17 @@ func TestFailFastEndsTheLoadAtTheFirstViolation(t *testing.T) {
 	}
 }
 
-// The seed begins beside the control run, and the budget has no time for a second seed.
-func TestShortHuntHasBothControlRuns(t *testing.T) {
+// The budget has no time for a second seed.
+func TestShortHuntHasAllControlRuns(t *testing.T) {
 	p := newTestPlanner(sampleStores()["ring"], engine.Test{}, 0, persistentState{})
 	p.part.Plan.Budget = 20 * time.Second
 
-	control, _ := p.next(0, nil)
-	seed, _ := p.next(time.Second, []round{control})
-	p.recordValidRound(control, 15*time.Second)
-	if large, ok := p.next(p.elapsed, []round{seed}); !ok || !seed.countsAsSeedRun() || large.Form != largeValues {
-		t.Errorf("got %q and then %+v, want a seed, and then the control run with large values", seed.Purpose, large)
+	var got []string
+	for _, r := range p.passRoundsUntil(forever, 15*time.Second) {
+		got = append(got, cmp.Or(r.Pattern, r.Form, string(r.Purpose)))
+	}
+	if want := []string{string(forControl), unusualKeys, largeValues, oneNodeDown}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -130,8 +135,9 @@ func TestHangInTheLastRunDoesNotPass(t *testing.T) {
 		s := newFakeStore()
 		s.hangsAt = time.Now().Add(40 * time.Second)
 		r, out := s.hunt(t, &Hunt{Budget: 80 * time.Second}, "kill=one", 100)
-		if r.Verdict == harness.Valid || r.Tally.Valid != 1 || r.Tally.EndedEarly != 0 {
-			t.Errorf("got %+v, want one valid run, none cut off, and a hunt that is not valid\n%s", r.Tally, out)
+		if r.Verdict == harness.Valid || r.Tally.Valid != r.Tally.Seeds-1 || r.Tally.EndedEarly != 0 {
+			t.Errorf("got %+v, want all runs valid but the last, none cut off, and a hunt that is not valid\n%s",
+				r.Tally, out)
 		}
 	})
 }
@@ -192,7 +198,7 @@ func TestHuntAimsAtALeaderOnlyIfThereIsOne(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{}
-			s.leads, h.Workloads = c.leads, []string{"register"}
+			s.leads, h.Workloads, h.Job.Time = c.leads, []string{"register"}, 30*time.Second // rules out episodes
 
 			r, out := s.hunt(t, h, "pause", 4)
 			if r.Verdict != harness.Valid || (r.Tally.Tried["fault pause=coordinator"].Runs > 0) != c.aims ||

@@ -44,7 +44,7 @@ func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
 	}
 	count := map[string]int{}
 	for seed := range uint64(200) {
-		list := p.passSeed().Nemesis
+		list := p.passDraw().Nemesis
 		hasA := engine.ListsFaultKind(list, "kill") || engine.ListsFaultKind(list, "pause")
 		hasB := engine.ListsFaultKind(list, "partition")
 		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++
@@ -139,7 +139,7 @@ func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
 	crashed := harness.Result{Findings: []harness.Finding{{Checker: "crashes", Verdict: harness.Invalid}}}
 	count := map[string]int{}
 	for range 200 {
-		r, res := p.passSeed(), harness.Result{}
+		r, res := p.passDraw(), harness.Result{}
 		if strings.Contains(r.Workload, "delete") {
 			res = crashed
 		}
@@ -170,10 +170,11 @@ func TestCrashesAreBlamedOnTheWorkloadWhoseRequestsFailedFirst(t *testing.T) {
 func TestEveryHuntBeginsWithTellingFaults(t *testing.T) {
 	o, s := testOffer(true), persistentState{Planned: map[string]int{inTurn.name: 99}}
 	o.Repairs = true
+	_, o.Faults = splitFaultChoices(o.Faults, "partition") // a long one would come first
 	for _, f := range expandFaultChoices(o.Faults) {
 		s.Planned[combinationName(f, inTurn.name)] = 99 * int(f.weight()-1)
 	}
-	r := newTestPlanner(o, engine.Test{}, 0, s).passSeed()
+	r := newTestPlanner(o, engine.Test{}, 0, s).passDraw()
 	if r.Pattern != inTurn.name || !slices.Contains(parseFaultList(r.Nemesis), namedFault{"pause", "one"}) {
 		t.Errorf("got %s with %s, want %s with pause=one", r.Pattern, r.Nemesis, inTurn.name)
 	}

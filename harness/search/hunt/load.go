@@ -126,6 +126,10 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		r.TimeLimits.Notice = max(pt.notice, p.offer.Notice)
 	}
 	length := max(roundTime, max(pt.notice, p.offer.Notice)+loadTimeBeyondNotice)
+	isSweep := r.Purpose == forSweep && pt != movingDataPattern // which needs time for its companions
+	if isSweep {
+		length = shortestLoad
+	}
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
 		setDefault(&r.GapTime, time.Duration(p.drawLogUniform(pt.gapMillis))*time.Millisecond)
@@ -142,7 +146,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.GapTime, usualGap)
 	}
 
-	if pt.countsInstants || pt.notice > 0 {
+	if pt.countsInstants || pt.notice > 0 || isSweep {
 		setDefault(&r.Time, length)
 	}
 
@@ -151,7 +155,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.Time, max(length, min(rest, mixedExpiryLoadMax)))
 	}
 	// However slow restarts are, every kind of fault must have its turn.
-	if p.offer.StartsNodes && r.UpgradeFrom == "" && r.Time > 0 && pt != everyKindPattern {
+	if p.offer.StartsNodes && r.UpgradeFrom == "" && r.Time > 0 && !isSweep {
 		r.FaultsUntil = max(2*r.Time, r.Time+restartTimeAllowance)
 	}
 }
@@ -182,6 +186,20 @@ func (p *planner) drawWriteHeavyTraffic(r *round) {
 	}
 	p.drawRateClientsAndKeys(r, p.oneIn(2))
 }
+
+// drawSteadyWrites keeps some writes in flight, but writes few enough keys to check them quickly. The
+// values are large enough to make a store flush or switch its log within seconds.
+func (p *planner) drawSteadyWrites(r *round) {
+	if p.allWorkloadsAccept(harness.AdjustValueSize, *r) {
+		setDefault(&r.ValueSize, formatByteSize(min(p.offer.ValueLimit, mediumValueBytesMax)))
+	}
+	setDefault(&r.Rate, min(usualRate, p.rateMax))
+	p.drawLightTraffic(r)
+	r.FaultsUntil = r.Time + restartTimeAllowance
+}
+
+// drawSweepTraffic is for a round that mostly waits, with clients on all nodes.
+func (p *planner) drawSweepTraffic(r *round) { setDefault(&r.Rate, sweepRate) }
 
 // drawLightTraffic spends few operations on each fault. So few cannot show an outage, and the faults
 // leave no time for one.

@@ -24,12 +24,11 @@ type logEntry struct {
 	Stuck  *stuckMembershipChange `json:"stuck,omitempty"`
 
 	// What the run has shown about the limits of the store and its client.
-	ValueMax    int           `json:"value_max,omitempty"`
-	RateMax     float64       `json:"rate_max,omitempty"`
-	RestartTime time.Duration `json:"restart_time,omitempty"` // the median, see [restartsOf]
-	Supported   []string      `json:"supported,omitempty"`    // see [Hunt.recordFunctionSupport]
-	Unsupported []string      `json:"unsupported,omitempty"`
-	Leaderless  bool          `json:"leaderless,omitempty"`
+	ValueMax    int      `json:"value_max,omitempty"`
+	RateMax     float64  `json:"rate_max,omitempty"`
+	Supported   []string `json:"supported,omitempty"` // see [Hunt.recordFunctionSupport]
+	Unsupported []string `json:"unsupported,omitempty"`
+	Leaderless  bool     `json:"leaderless,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
 	Observed *runObservation `json:"observed,omitempty"`
@@ -69,10 +68,7 @@ func (h *Hunt) openLog(lock *result.Lock, saved result.Part, earlier persistentS
 		p.deadline = max(h.stopAt.Sub(h.began), 1)
 	}
 
-	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers}
-	h.rapidClusters = clusterPool{offer: h.offer, fixedClusterCount: 1}
-	h.episodeClusters = clusterPool{offer: h.offer, fixedClusterCount: episodeClustersMax}
-
+	h.clusters = clusterPool{offer: h.offer, limit: newClusterLimit(h.Workers)}
 	h.tolerances = map[clusterShape]tolerance{}
 	h.crashPoints = new(crashpoint.Queue)
 	h.crashPoints.AddEarlier(p.earlier.Together)

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/search/hunt/result"
@@ -31,11 +32,14 @@ func (s *fakeStore) folderSnapshotAt(t *testing.T, h *Hunt, nemesis string, seed
 }
 
 func TestKillLosesNoFailureThatWasPrinted(t *testing.T) {
-	for _, text := range []string{"found not-linearizable", ", new\n"} {
+	// A control run is too short to be checked while it runs.
+	for text, correctFor := range map[string]time.Duration{"found not-linearizable": 2 * faultFreeTime, ", new\n": 0} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h, resumed := newFakeStore(), &Hunt{}, &Hunt{}
 			h.Workloads, resumed.Workloads = []string{"register"}, []string{"register"}
-			s.drops = func(string) bool { return true } // so the control run fails
+			began := time.Now()
+			s.drops = func(string) bool { return time.Since(began) >= correctFor }
+			h.Job.Time, resumed.Job.Time = time.Minute, time.Minute
 			resumed.Folder = s.folderSnapshotAt(t, h, "kill=one", 1, text)
 			state, _ := readState(filepath.Join(resumed.Folder, "state.json"), "fake")
 			if r, err := result.Merge(resumed.Folder, false); r.Verdict != harness.Invalid || len(state.Failures) == 0 {

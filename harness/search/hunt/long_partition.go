@@ -20,16 +20,13 @@ var (
 	slowDetection  = longPartition("a partition that outlasts common failure detectors", 35*time.Second)
 )
 
-// longPartitionBudgetMin is the least budget that the long partitions may exceed.
-const longPartitionBudgetMin = 2 * time.Minute
-
 // longPartition returns the pattern of a partition that is planned for a store with this notice.
 func longPartition(name string, notice time.Duration) *faultPattern {
 	return &faultPattern{
 		name:        name,
 		notice:      notice,
 		dataForms:   []string{plainData},
-		drawTraffic: func(*planner, *round) {}, // the default, with clients on all nodes
+		drawTraffic: (*planner).drawSweepTraffic,
 	}
 }
 
@@ -37,11 +34,16 @@ func (r round) isLongPartition() bool {
 	return r.Pattern == quickDetection.name || r.Pattern == slowDetection.name
 }
 
-// nextLongPartition is the source of the long partitions that the extra cluster has not had.
+// nextLongPartition is the source of the long partitions, if there is time for them.
 func (p *planner) nextLongPartition() (round, bool) {
 	offered := expandFaultChoices(p.offer.Faults)
-	if selection, ok := p.selectLongPartition(offered, p.isLongPartitionDue); ok {
-		return p.drawRound(selection, offered), true
+	for _, pt := range p.possibleLongPartitions(offered) {
+		hasBegun := len(p.finishedEntriesOf(pt)) > 0 ||
+			slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == pt.name })
+		hasTime := p.timeLeft() > max(pt.notice, p.offer.Notice)+loadTimeBeyondNotice
+		if !hasBegun && hasTime && p.hasSeed && !p.stoppedByFailFast() {
+			return p.drawRound(forSearch, faultSelection{pt, []namedFault{halves}}, offered), true
+		}
 	}
 	return round{}, false
 }
@@ -57,28 +59,6 @@ func (p *planner) possibleLongPartitions(offered []namedFault) []*faultPattern {
 	return []*faultPattern{quickDetection, slowDetection}
 }
 
-// selectLongPartition returns the first long partition that is due, and is not running.
-func (p *planner) selectLongPartition(offered []namedFault, isDue func(*faultPattern) bool) (faultSelection, bool) {
-	for _, pt := range p.possibleLongPartitions(offered) {
-		if isDue(pt) && !slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == pt.name }) {
-			return faultSelection{pt, []namedFault{halves}}, true
-		}
-	}
-	return faultSelection{}, false
-}
-
-// isLongPartitionDue reports whether the hunt has not had a long partition, and has the time for it.
-// On the extra cluster it must have occurred, because heavy rounds end the load there.
-func (p *planner) isLongPartitionDue(pt *faultPattern) bool {
-	load := max(pt.notice, p.offer.Notice) + loadTimeBeyondNotice
-	hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
-
-	hasHad := slices.ContainsFunc(p.finishedEntriesOf(pt), func(e *logEntry) bool {
-		return e.Round.Purpose != forRapidFaults || slices.Contains(e.Summary.Tried, result.SituationRowName(pt.name))
-	})
-	return p.hasSeed && !p.stoppedByFailFast() && hasTime && !hasHad
-}
-
 // longPartitionRows returns the row of a run's long partition, if that has lasted long enough under
 // load.
 func longPartitionRows(a *attempt) []string {
@@ -89,9 +69,4 @@ func longPartitionRows(a *attempt) []string {
 		return []string{result.SituationRowName(a.round.Pattern)}
 	}
 	return nil
-}
-
-// mayExceedBudgetForLongPartitions reports whether the hunt would otherwise pass without them.
-func (p *planner) mayExceedBudgetForLongPartitions() bool {
-	return p.part.Plan.Budget >= longPartitionBudgetMin && !slices.ContainsFunc(p.part.Groups, p.failsHunt)
 }

@@ -19,12 +19,12 @@ func TestHuntHasEachLongPartitionOnce(t *testing.T) {
 		quick  int
 		slow   int
 	}{
-		{"raft", engine.Test{}, 2 * time.Minute, 1, 1},
+		{"raft", engine.Test{}, 6 * time.Minute, 1, 1},
 		{"raft", engine.Test{}, time.Hour, 1, 1},
-		{"attached", engine.Test{}, 2 * time.Minute, 1, 1},
+		{"attached", engine.Test{}, 5 * time.Minute, 1, 1},
 		{"raft", engine.Test{}, time.Minute, 0, 0},
 		{"raft", engine.Test{FaultTime: time.Second}, time.Hour, 0, 0},
-		{"ring", engine.Test{}, 2 * time.Minute, 0, 1},
+		{"ring", engine.Test{}, 5 * time.Minute, 0, 1},
 		{"ring", engine.Test{}, time.Hour, 0, 1},
 	} {
 		p := newTestPlanner(sampleStores()[c.store], c.user, 0, persistentState{})
@@ -38,15 +38,6 @@ func TestHuntHasEachLongPartitionOnce(t *testing.T) {
 				t.Errorf("%s with a budget of %v: got %s %d times, want %d", c.store, c.budget, s.name, got, want)
 			}
 		}
-	}
-}
-
-func TestOnlyLongPartitionLeavesTheExtraClusterToCrashPoints(t *testing.T) {
-	p := newTestPlanner(sampleStores()["ring"], engine.Test{}, 0, persistentState{})
-	p.part.Plan.Budget = 5 * time.Minute
-	p.resetChoiceState()
-	if s, ok := p.selectSpareTimeFaults(expandFaultChoices(p.offer.Faults)); !ok || s.notice > 0 {
-		t.Errorf("got %+v, %t; want other faults than a long partition", s.faultPattern, ok)
 	}
 }
 
@@ -70,7 +61,7 @@ func TestLongPartitionFindsABugBehindTheFailureDetector(t *testing.T) {
 				return c.faulty && cutAt != nil && time.Since(*cutAt) > 30*time.Second
 			}
 
-			h := &Hunt{Budget: 2 * time.Minute}
+			h := &Hunt{Budget: 5 * time.Minute}
 			h.Job.TimeLimits.Notice = c.notice
 			r, out := s.hunt(t, h, "partition=halves+isolate", 100)
 			if r.Verdict != c.want || r.Tally.Tried[result.SituationRowName(slowDetection.name)].Runs != 1 ||

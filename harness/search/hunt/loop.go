@@ -4,20 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"time"
 
 	"cartwheel/harness/runner"
 )
 
-const (
-	// heavyRoundsMax is the most rounds with a heavy load at a time; their histories take memory.
-	heavyRoundsMax     = 2
-	coresPerHeavyRound = 4 // that each of them needs
-	// consecutiveAbortsMax is the number of consecutive aborted runs after which the hunt stops.
-	consecutiveAbortsMax = 3
-)
+// consecutiveAbortsMax is the number of consecutive aborted runs after which the hunt stops.
+const consecutiveAbortsMax = 3
+
+var errNeedsMachine = errors.New("another run of the hunt needed the machine")
 
 // loop begins rounds while the sources have some, and returns when no round is running any more.
 func (h *Hunt) loop(ctx context.Context) error {
@@ -28,10 +24,7 @@ func (h *Hunt) loop(ctx context.Context) error {
 	again := time.NewTicker(time.Second) // the machine may have room for another round by then
 	defer again.Stop()
 
-	for h.beginRounds(ctx); len(h.running) > 0 || h.giveUpIdleClusters(ctx); h.beginRounds(ctx) {
-		if len(h.running) == 0 { // a check of redundancy may have found a failure to replay
-			continue
-		}
+	for h.beginRounds(ctx); len(h.running)+h.closingClusters > 0; h.beginRounds(ctx) {
 		select {
 		case call := <-h.loopCalls:
 			call()
@@ -62,22 +55,28 @@ func (h *Hunt) callInLoop(call func()) {
 	<-done
 }
 
+// beginRounds begins the next rounds while there is room for them. If there are none, it gives up
+// the idle clusters.
 func (h *Hunt) beginRounds(ctx context.Context) {
+	isStarting := func(a *attempt) bool { return !a.observer.answered.Load() && len(a.earlierSeeds) == 0 }
+	h.clusters.limit.update(len(h.running) == h.clusters.limit.now && !slices.ContainsFunc(h.running, isStarting))
+
 	for ctx.Err() == nil {
 		r, ok := h.planner.next(h.elapsed(), roundsOf(h.running))
-		if !ok || !h.hasRoomFor(r) {
-			break
-		}
-
-		if r.Purpose == forShrinking {
+		switch {
+		case !ok:
+			h.giveUpIdleClusters(ctx)
+			return
+		case !h.hasRoomFor(r):
+			h.makeRoomFor(r)
+			return
+		case r.Purpose == forShrinking:
 			h.shrinkFailure(ctx, r)
-		} else {
-			h.startRound(ctx, r, &h.clusters)
+		default:
+			h.startRound(ctx, r)
 		}
 	}
-
-	h.scheduleRapidFaults(ctx)
-	h.scheduleEpisode(ctx)
+	h.giveUpIdleClusters(ctx)
 }
 
 func roundsOf(attempts []*attempt) (rounds []round) {
@@ -87,55 +86,42 @@ func roundsOf(attempts []*attempt) (rounds []round) {
 	return rounds
 }
 
-// mainAttempts returns the running attempts, except for those on the clusters of side rounds.
-func (h *Hunt) mainAttempts() []*attempt {
-	return filter(h.running, func(a *attempt) bool { return a.pool == &h.clusters })
+// hasRoomFor reports whether a round may begin beside those that are running.
+func (h *Hunt) hasRoomFor(r round) bool {
+	if len(h.running)+h.closingClusters == 0 {
+		return true
+	}
+	return h.closingClusters == 0 && len(h.running) < h.clusters.limit.now &&
+		!slices.ContainsFunc(h.running, func(a *attempt) bool { return !r.mayRunBeside(a.round) })
 }
 
-// hasRoomFor reports whether a round may begin beside those that are running. The extra cluster takes
-// control runs, and other light rounds until every kind of fault has been tried.
-func (h *Hunt) hasRoomFor(r round) bool {
-	running := h.mainAttempts()
-	switch {
-	case len(running) == 0:
-		return true
-	case !slices.ContainsFunc(running, func(a *attempt) bool { return !a.round.isLightReplay() }):
-		return r.isLightReplay() && len(running) < h.clusters.replaysAtOnce()
-	case r.isControl() && h.hasRoomForExtraCluster():
-		return true
-	case !r.needsWholeMachine() && h.hasRoomForExtraCluster():
-		if _, isDue := h.planner.firstProposal((*planner).nextUntriedKind); isDue {
-			return true
+// makeRoomFor ends the loads of the search for the repeat of a run that may have seen a bug.
+func (h *Hunt) makeRoomFor(r round) {
+	for _, a := range h.running {
+		if r.Limit != "" && a.round.Limit == "" && a.round.countsAsSeedRun() {
+			a.control.EndLoad(errNeedsMachine)
 		}
 	}
-
-	// A run that has been evaluated is stopping or returning its cluster.
-	blocks := func(a *attempt) bool { return a.evaluated || !a.round.countsAsSeedRun() }
-	heavy := len(filter(running, func(a *attempt) bool { return a.round.isHeavy() }))
-	return !slices.ContainsFunc(running, blocks) && h.clusters.hasRoom(len(running)) &&
-		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
-// giveUpIdleClusters gives up all clusters while no round is running, and reports whether there
-// were any.
-func (h *Hunt) giveUpIdleClusters(ctx context.Context) bool {
-	idle := slices.Concat(h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle)
-	h.clusters.idle, h.rapidClusters.idle, h.episodeClusters.idle = nil, nil, nil
+// giveUpIdleClusters begins to give up the clusters for which no round is left. Those of replays
+// stay while any round runs, because its result may call for more.
+func (h *Hunt) giveUpIdleClusters(ctx context.Context) {
+	h.clusters.idle = slices.DeleteFunc(h.clusters.idle, func(c *pooledCluster) bool {
+		if len(h.running) > 0 && !c.shape.forSearch {
+			return false
+		}
 
-	left := len(idle)
-	for _, c := range idle {
+		h.closingClusters++
 		h.workers.Go(func() {
 			err := h.giveUpClusters(ctx, c)
 			h.callInLoop(func() {
 				h.handleCleanUpError(err)
-				left--
+				h.closingClusters--
 			})
 		})
-	}
-	for left > 0 {
-		(<-h.loopCalls)()
-	}
-	return len(idle) > 0
+		return true
+	})
 }
 
 // handleCleanUpError ends the hunt if the error says that the user must repair the nodes first.

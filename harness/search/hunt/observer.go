@@ -33,7 +33,6 @@ type historyObserver struct {
 	lastSetupNote        string
 	marks                []activityStart
 	loadEnded            atomic.Bool // the load has ended
-	waiting              atomic.Bool // little but a long wait is left
 	answered             atomic.Bool // a client's request has succeeded
 	timedOut             atomic.Bool // a node's requests still timed out at the end
 	triedWrite           atomic.Bool // a client has sent a write

@@ -55,8 +55,12 @@ type intRange struct{ low, high int }
 
 var (
 	killOne       = namedFault{nemesis.KillKind, "one"}
+	killAll       = namedFault{nemesis.KillKind, "all"}
+	powerAll      = namedFault{nemesis.PowerKind, "all"}
+	pauseOne      = namedFault{nemesis.PauseKind, "one"}
 	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
 	halves        = namedFault{nemesis.PartitionKind, "halves"}
+	crashPowerAll = namedFault{nemesis.CrashKind, "power-all"}
 	crashEach     = namedFault{nemesis.CrashKind, nemesis.AtEachCall}
 	crashDegraded = namedFault{nemesis.CrashKind, nemesis.AtEachCallDegraded}
 	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}
@@ -74,7 +78,7 @@ var (
 	// The companions are aimed at the moving data. Large values would leave too few operations.
 	movingDataPattern = &faultPattern{
 		name:         "moving data",
-		accepts:      func(f namedFault) bool { return f.hasEffect(harness.ChangesMembers) },
+		accepts:      func(f namedFault) bool { return f.hasEffect(dataMovingEffects) },
 		kindsMax:     1,
 		namesMax:     1,
 		overlap:      engine.OverlapWindows,
@@ -95,7 +99,7 @@ var (
 		drawTraffic:   (*planner).drawWriteHeavyTraffic,
 	}
 	// What counts is the number of instants at which something fails. So faults and gaps are as short
-	// as they can be, and the load is light. See rapid.go.
+	// as they can be, and the load is light.
 	rapidFaultsPattern = &faultPattern{
 		name: "rapid faults",
 		accepts: func(f namedFault) bool {
@@ -131,15 +135,6 @@ var (
 		dataForms:      []string{plainData},
 		drawTraffic:    (*planner).drawLightTraffic,
 	}
-	// The companions are aimed at hooks, and at the repair of a node that has returned.
-	maintenancePattern = &faultPattern{
-		name:       "maintenance",
-		accepts:    func(f namedFault) bool { return f.hasEffect(harness.RunsTask) },
-		kindsMax:   1,
-		namesMax:   3,
-		overlap:    engine.OverlapWindows,
-		companions: []namedFault{killOne, isolate},
-	}
 	// The damaged node must then lead, because a follower would be repaired. It may also stay down,
 	// so no other fault follows.
 	damagedFilesPattern = &faultPattern{
@@ -151,21 +146,31 @@ var (
 	}
 
 	patterns = []*faultPattern{
-		inTurn, movingDataPattern, rapidRestartsPattern, maintenancePattern, damagedFilesPattern,
+		inTurn, movingDataPattern, rapidRestartsPattern, damagedFilesPattern,
 		rapidFaultsPattern, crashPointsPattern,
 	}
 
-	// everyKindPattern is only for [planner.nextUntriedKind]: one fault of each kind, in turn.
+	// The last two patterns are those of the sweep.
+	restartOfAllPattern = &faultPattern{
+		name:        "a restart of all nodes",
+		faultMillis: intRange{30, 300},
+		gapMillis:   intRange{800, 1200},
+		load:        sweepLoadTime,
+		dataForms:   []string{plainData},
+		drawTraffic: (*planner).drawSteadyWrites,
+	}
+	// One fault of each kind, in turn.
 	everyKindPattern = &faultPattern{
 		name: "every kind of fault",
 		accepts: func(f namedFault) bool {
 			return !f.hasEffect(harness.ChangesMembers) && !f.isSequence() && !f.damagesFiles()
 		},
-		kindsMax:  math.MaxInt,
-		namesMax:  1,
-		overlap:   engine.OverlapNone,
-		brief:     true,
-		dataForms: []string{plainData, unusualKeys},
+		kindsMax:    math.MaxInt,
+		namesMax:    1,
+		overlap:     engine.OverlapNone,
+		brief:       true,
+		dataForms:   []string{plainData},
+		drawTraffic: (*planner).drawSweepTraffic,
 	}
 )
 

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/nemesis/episode"
 )
 
 // A planner has everything that sources may know. It is not safe for concurrent use.
@@ -29,6 +30,9 @@ type planner struct {
 	tried      map[string]int  // how often this hunt has made each choice
 	rateMax    float64
 	comparison *baselineComparison // nil without a baseline
+
+	episodes      []episode.Episode // see [planner.possibleEpisodes]
+	episodesOffer string            // for which they were selected
 
 	// The present choice.
 	elapsed time.Duration
@@ -122,8 +126,6 @@ func (p *planner) finishedEntriesOf(pt *faultPattern) []*logEntry {
 		return e.Round.Pattern == pt.name && e.Summary != nil && !e.Extra && !e.Summary.EndedEarly
 	})
 }
-
-func (p *planner) isUntried(pt *faultPattern) bool { return len(p.finishedEntriesOf(pt)) == 0 }
 
 // handledEntries returns the indices of the entries whose round has ended or is running.
 func (p *planner) handledEntries(purposes ...roundPurpose) map[int]bool {

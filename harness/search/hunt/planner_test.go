@@ -77,6 +77,15 @@ func (p *planner) passSeed() round {
 	}
 }
 
+// passDraw is passSeed for the rounds after the sweep.
+func (p *planner) passDraw() round {
+	for {
+		if r := p.passSeed(); r.Purpose != forSweep {
+			return r
+		}
+	}
+}
+
 func drawRounds(o launch.Offer, user engine.Test) (all []round) {
 	p := newTestPlanner(o, user, 1000, persistentState{})
 	for range 1000 {
@@ -285,8 +294,8 @@ func TestRoundsKeepWhatTheUserGave(t *testing.T) {
 
 func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 	for _, r := range drawRounds(testOffer(false), engine.Test{}) {
-		if r.Rate != 0 || r.Concurrency != 0 || r.ValueSize != "" || r.FaultTime != 0 || r.UnusualKeys ||
-			r.Overlap == engine.OverlapWindows {
+		if r.Rate != 0 || r.Concurrency != 0 || r.ValueSize != "" || r.UnusualKeys ||
+			0 < r.FaultTime && r.FaultTime < time.Second || r.Overlap == engine.OverlapWindows {
 			t.Fatalf("seed %d: %+v, want the default load", r.Seed, r.Test)
 		}
 	}
@@ -318,7 +327,7 @@ func TestOnlyRapidFaultsAndCrashPointsRunOnTheSmallestCluster(t *testing.T) {
 
 func TestControlRunsComeBeforeAnyFault(t *testing.T) {
 	for own, want := range map[bool]string{
-		true:  "register+unique+delete ;register+unique 1048576B;",
+		true:  "register+unique+delete ;register+unique ;register+unique 1048576B;",
 		false: "register+unique+delete ;bank ;", // these nodes cannot be replaced later
 	} {
 		p, got := newTestPlanner(testOffer(own), engine.Test{}, 0, persistentState{}), ""

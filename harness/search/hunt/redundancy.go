@@ -109,8 +109,9 @@ func (h *Hunt) controlRedundancy(ctx context.Context, a *attempt, c *pooledClust
 	return nil
 }
 
-// giveUpClusters checks the redundancy of some clusters where that is due, and stops them. The
-// caller must not be the goroutine of the loop.
+// giveUpClusters checks the redundancy of some clusters where that is due, and stops them. After
+// the budget, only the first check of a hunt is due. The caller must not be the goroutine of the
+// loop.
 func (h *Hunt) giveUpClusters(ctx context.Context, all ...*pooledCluster) (err error) {
 	for _, c := range all {
 		var check *attempt
@@ -120,7 +121,8 @@ func (h *Hunt) giveUpClusters(ctx context.Context, all ...*pooledCluster) (err e
 			if known == toleranceSeen {
 				r.Availability = oneNodeAway
 			}
-			if ok && c.mayCheckRedundancy && known != toleranceLacking && ctx.Err() == nil {
+			isLate := h.Budget > 0 && h.elapsed() > h.Budget && h.log.Part.Tally.RedundancyChecks+len(h.checking) > 0
+			if ok && !isLate && c.mayCheckRedundancy && known != toleranceLacking && ctx.Err() == nil {
 				check = h.newRedundancyAttempt(r, c)
 			}
 		})
@@ -149,7 +151,7 @@ func (h *Hunt) restoreMembersForCheck(ctx context.Context, c *pooledCluster) boo
 }
 
 func (h *Hunt) newRedundancyAttempt(r round, c *pooledCluster) *attempt {
-	a := h.newAttempt(r, nil)
+	a := h.newAttempt(r)
 	a.notePastOf(c)
 	return a
 }

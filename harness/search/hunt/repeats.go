@@ -19,7 +19,7 @@ const gentleRate, gentleSettleFactor = 100, 3
 
 // nextRepeat is the source of the rounds that an entry has called for, see [planner.planRepeat].
 func (p *planner) nextRepeat() (round, bool) {
-	answered := p.handledEntries(forSearch, forOldFailure, forLead, forEpisode, forControl, forStuckChange)
+	answered := p.handledEntries(forSweep, forSearch, forOldFailure, forLead, forEpisode, forControl, forStuckChange)
 	for i, e := range p.log {
 		if e.Repeat == nil || answered[i] || p.stoppedByFailFast() {
 			continue
@@ -36,10 +36,7 @@ func (p *planner) nextRepeat() (round, bool) {
 // entry. It returns what to tell the user, if anything.
 func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 	r := a.round
-	r.Choices = nil                  // the first run has counted them
-	if r.Purpose == forRapidFaults { // a repeat runs alone
-		r.Purpose = forSearch
-	}
+	r.Choices = nil // the first run has counted them
 
 	switch {
 	case a.lacksFunction:
@@ -99,8 +96,8 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 		cause, e.RateMax = "its load ("+r.describeLoad()+")", max(usualRate, r.Rate/4)
 	case !a.observer.allNodesServe(): // the store may hang
 		return ""
-	case a.observer.overloaded.Load() && a.ranBesideOtherCluster:
-		cause = "too many of the hunt's own clusters at once"
+	case a.wasCrowdedOut():
+		cause, r.WasCrowdedOut = "too many of the hunt's own clusters at once", true
 	case a.observer.overloaded.Load():
 		cause = "an overloaded machine"
 	case several && (slices.ContainsFunc(a.Faults, isUnverified) || partitionsDroppedNothing(a.Faults)):
@@ -129,7 +126,7 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 	r.Limit = fmt.Sprintf("seed %d had no verdict, with %s: %s (%s)",
 		r.Seed, cause, a.unknownReasons()[0], relativeRunPath(a.Dir))
 	e.Repeat = &r
-	return r.Limit + "; it is repeated more gently if there is time"
+	return r.Limit + "; it is repeated alone and more gently, if there is time"
 }
 
 // unfinishedFaults describes the changes and hooks that the store has not finished in a failed run.

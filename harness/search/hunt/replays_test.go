@@ -34,7 +34,7 @@ func TestTwoReplaysAtOnceTestBothBuilds(t *testing.T) {
 	first, _ := p.nextReplay()
 	p.running = []round{first}
 	second, _ := p.nextReplay()
-	if !first.isLightReplay() || first.testID() != second.testID() ||
+	if !first.mayRunBeside(second) || first.testID() != second.testID() ||
 		first.OnBaseline == second.OnBaseline {
 		t.Errorf("got %+v and %+v, want light replays of one test on both builds", first, second)
 	}

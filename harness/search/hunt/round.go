@@ -20,11 +20,11 @@ import (
 type roundPurpose string
 
 const (
-	forSearch      roundPurpose = "search"
-	forOldFailure  roundPurpose = "old failure"
-	forLead        roundPurpose = "lead"
-	forRapidFaults roundPurpose = "rapid faults" // beside the other rounds, see rapid.go
-	forEpisode     roundPurpose = "episode"      // likewise, see episodes.go
+	forSearch     roundPurpose = "search"
+	forOldFailure roundPurpose = "old failure"
+	forLead       roundPurpose = "lead"
+	forSweep      roundPurpose = "sweep"
+	forEpisode    roundPurpose = "episode"
 
 	forControl           roundPurpose = "control run without faults"
 	forStuckChange       roundPurpose = "the same membership change without data or other faults"
@@ -57,10 +57,12 @@ type round struct {
 	IsShortcut bool `json:"is_shortcut,omitempty"`
 
 	Purpose roundPurpose `json:"purpose,omitempty"`
-	About   string       `json:"about,omitempty"`   // the name of its failure or lead
+	About   string       `json:"about,omitempty"`   // the name of its failure, lead or step of the sweep
 	Answers int          `json:"answers,omitempty"` // the index of the entry that has called for it
 	// Of a gentler repeat: why the first run had no verdict, as a sentence.
 	Limit string `json:"limit,omitempty"`
+	// WasCrowdedOut is set for such a repeat if the hunt's own clusters may be the cause.
+	WasCrowdedOut bool `json:"was_crowded_out,omitempty"`
 
 	Pattern string `json:"pattern,omitempty"`
 	Form    string `json:"form,omitempty"` // of its data, such as largeValues
@@ -93,11 +95,16 @@ func setDefault[T comparable](field *T, value T) {
 // countsAsSeedRun reports whether the round counts as the run of its seed. Of any other round only
 // the failures count.
 func (r round) countsAsSeedRun() bool {
-	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead || r.isSideRound()
+	return slices.Contains([]roundPurpose{forSweep, forEpisode, forSearch, forOldFailure, forLead}, r.Purpose)
 }
 
-// isSideRound reports whether the round is of a sort that runs beside the others, if there is room.
-func (r round) isSideRound() bool { return r.Purpose == forRapidFaults || r.Purpose == forEpisode }
+// mayRunBeside reports whether two rounds may share the machine. A heavy load could change the
+// result of the other round, and the search would delay a proof.
+func (r round) mayRunBeside(other round) bool {
+	isLight := func(r round) bool { return !r.isHeavy() && r.Limit == "" }
+	areReplays := r.Purpose == forComparison && other.Purpose == forComparison
+	return isLight(r) && isLight(other) && (areReplays || r.isPartOfSearch() && other.isPartOfSearch())
+}
 
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
 // clusters.
@@ -112,6 +119,10 @@ func (r round) isRedundancyCheck() bool {
 func (r round) isControl() bool { return r.Purpose == forControl }
 
 func (r round) isEpisode() bool { return r.Episode != "" }
+
+func (r round) isLongRun() bool {
+	return r.countsAsSeedRun() && r.Purpose != forSweep && !r.isEpisode()
+}
 
 // asRun returns the round as package repro repeats it.
 func (r round) asRun() repro.Run { return repro.Run{Test: r.Test, Faults: r.Faults} }
@@ -184,6 +195,9 @@ func (r round) describeLoad() string {
 	if size := r.valueBytes(); size > 0 {
 		parts = append(parts, fmt.Sprintf("values of %d bytes", size))
 	}
+	if r.UnusualKeys {
+		parts = append(parts, unusualKeys)
+	}
 	return strings.Join(parts, ", ")
 }
 
@@ -199,11 +213,11 @@ func (r round) describe(workload string) string {
 	}
 
 	switch r.Purpose {
-	case forSearch, forRapidFaults, forEpisode:
+	case forSweep, forEpisode, forSearch:
 		if r.isLongPartition() {
 			text += fmt.Sprintf(" for more than %v", r.TimeLimits.Notice)
 		}
-		if r.Purpose == forRapidFaults && r.Pattern == rapidFaultsPattern.name {
+		if r.Pattern == rapidFaultsPattern.name {
 			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
 		}
 	case forLead:
@@ -224,6 +238,9 @@ func (r round) describe(workload string) string {
 	}
 	if r.Nodes > 0 {
 		text += ", on " + story.Count(r.Nodes, "node", "nodes")
+	}
+	if len(r.Settings) > 0 {
+		text += ", with " + strings.Join(r.Settings, ",")
 	}
 	if load := r.describeLoad(); load != "" {
 		text += " (" + load + ")"

@@ -24,10 +24,13 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
+// violatingRunGrace is how long a run with a violation may go on after its load and the time to
+// settle.
+const violatingRunGrace = 90 * time.Second
+
 // An attempt is the run of a round.
 type attempt struct {
 	round       round
-	pool        *clusterPool // of its cluster
 	observer    *historyObserver
 	control     *interrupt.Control
 	ended       chan struct{} // closed after the run has been evaluated
@@ -84,18 +87,24 @@ func (a *attempt) saysNothing() bool {
 	return a.wasShortened() && len(doubt.Of(a.Result).Except(doubt.Coverage, doubt.Setup)) == 0
 }
 
+// wasCrowdedOut reports whether the hunt's other clusters may have taken the processors from the
+// run.
+func (a *attempt) wasCrowdedOut() bool {
+	return a.ranBesideOtherCluster && (a.observer.overloaded.Load() || doubt.Has(a.Result, doubt.Overloaded))
+}
+
 // hadInfrastructureError reports whether the harness or the cluster has failed.
 func (a *attempt) hadInfrastructureError() bool {
 	return a.err != nil && !a.interrupted && !isConfigRefusal(a.err)
 }
 
-// startRound starts the goroutine of a round, on a cluster of a pool.
-func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
+// startRound starts the goroutine of a round.
+func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
-	if p.needsSeedForVerdict() && r.countsAsSeedRun() && !r.isSideRound() && r.Answers == 0 && p.completedSeeds() == 0 {
+	if p.needsSeedForVerdict() && r.countsAsSeedRun() && r.Answers == 0 && p.completedSeeds() == 0 {
 		h.warnOfOverrun(r)
 	}
-	if r.UsesOvertime && p.timeLeft() < r.Time {
+	if r.UsesOvertime && p.timeLeftWithout(0) < r.Time {
 		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
 			"replays go on for at most %v (--overtime)", p.overtime))
 	}
@@ -103,8 +112,8 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 
-	a := h.newAttempt(r, pool)
-	c, surplus := pool.acquire(r, a.observer)
+	a := h.newAttempt(r)
+	c, surplus := h.clusters.acquire(r, a.observer)
 	c.Points = map[string]int{}
 	addCounts(c.Points, p.earlier.Points)
 	addCounts(c.Points, p.part.Tally.Points.Calls)
@@ -123,7 +132,7 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 		if err := errors.Join(h.giveUpClusters(ctx, surplus...), h.controlRedundancy(ctx, a, c)); err != nil {
 			a.Result, a.err = engine.NotStartedResult(err)
 		} else {
-			a.notePastOf(c)
+			h.callInLoop(func() { a.notePastOf(c) })
 			h.runAttempt(running, a, c)
 		}
 		for _, earlier := range controls {
@@ -139,15 +148,15 @@ func (h *Hunt) startRound(ctx context.Context, r round, pool *clusterPool) {
 		}
 		h.callInLoop(func() {
 			h.handleCleanUpError(errors.Join(a.err, err))
-			pool.release(c, keep)
+			h.clusters.release(c, keep)
 			h.running = filter(h.running, func(other *attempt) bool { return other != a })
 		})
 	})
 }
 
-func (h *Hunt) newAttempt(r round, pool *clusterPool) *attempt {
+func (h *Hunt) newAttempt(r round) *attempt {
 	return &attempt{
-		round: r, pool: pool, observer: newHistoryObserver(r),
+		round: r, observer: newHistoryObserver(r),
 		silentUntil: time.Now().Add(r.Time + silenceMax), endLoadAt: time.Now().Add(h.planner.timeLimit(r)),
 	}
 }
@@ -239,9 +248,6 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 	if p.Phase == harness.Load && p.Elapsed >= shortestLoad && time.Now().After(a.endLoadAt) {
 		a.control.EndLoad(errBudget)
 	}
-	if p.Waits >= overlapWaitMin {
-		a.observer.waiting.Store(true)
-	}
 	if a.observer.memberChangeStuck.Load() ||
 		a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
 		a.stop()
@@ -261,7 +267,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 		return
 	}
 
-	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
+	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)+violatingRunGrace, a.stop)
 	if h.FailFast && h.baseline == nil {
 		a.control.EndLoad(errEnough)
 	}
@@ -288,6 +294,10 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	}
 
 	h.appendEntry(e)
+	if e.Repeat != nil && e.Repeat.WasCrowdedOut && h.Workers == 0 {
+		h.clusters.limit.lower()
+	}
+
 	h.printRun(a, e, before)
 	if message != "" {
 		h.Progressf("  %s", message)

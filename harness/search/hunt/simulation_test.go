@@ -234,8 +234,8 @@ func (h *simulatedHunt) run() harness.Verdict {
 	for first, ok := h.nextRound(); ok; first, ok = h.nextRound() {
 		rounds, limits := []round{first}, []time.Duration{h.timeLimit(first)}
 		h.running = rounds
-		if !h.store.isSlow() && first.isLightReplay() && len(first.workloads()) == 1 {
-			if second, ok := h.nextRound(); ok && second.isLightReplay() && len(second.workloads()) == 1 {
+		if !h.store.isSlow() && first.Purpose == forComparison && len(first.workloads()) == 1 {
+			if second, ok := h.nextRound(); ok && second.mayRunBeside(first) && len(second.workloads()) == 1 {
 				rounds, limits = append(rounds, second), append(limits, h.timeLimit(second))
 			}
 		}
@@ -285,7 +285,7 @@ func simulateHunts(
 		if hasNewBug == (verdict == harness.Valid) {
 			wrong++
 		}
-		if verdict == harness.Valid && h.awaitsRoundWithEveryKind() {
+		if verdict == harness.Valid && h.awaitsUntriedKind() {
 			incomplete++
 		}
 		if hasNewBug && verdict == harness.Invalid {

@@ -11,8 +11,8 @@ import (
 
 // A patternStrategy has the patterns for one class of stores.
 type patternStrategy struct {
-	// opening lists the first patterns, in order. Every hunt begins with the first of them, whatever
-	// earlier hunts have run. [planner.nextUntriedKind] inserts rounds after it.
+	// opening lists the first patterns of the long runs, in order. Every hunt begins with the first
+	// of them, whatever earlier hunts have run.
 	opening []*faultPattern
 	weights map[*faultPattern]float64 // for the draws after the opening; default 2
 }
@@ -21,19 +21,17 @@ var (
 	// repairingStoreStrategy is for stores whose replicas may differ until they are repaired. Most
 	// of their published bugs need a replica that is behind, as in episodes, or moving data.
 	repairingStoreStrategy = patternStrategy{
-		opening: []*faultPattern{inTurn, movingDataPattern, rapidRestartsPattern},
+		opening: []*faultPattern{crashPointsPattern, inTurn, rapidFaultsPattern, movingDataPattern},
 		weights: map[*faultPattern]float64{
-			inTurn: 8, movingDataPattern: 4, rapidRestartsPattern: 4, damagedFilesPattern: 1,
+			inTurn: 6, rapidFaultsPattern: 4, movingDataPattern: 3, rapidRestartsPattern: 3, damagedFilesPattern: 1,
 		},
 	}
 	// nonRepairingStoreStrategy is for all other stores, whose bugs are mostly in the recovery from
 	// a crash.
 	nonRepairingStoreStrategy = patternStrategy{
-		opening: []*faultPattern{
-			rapidRestartsPattern, movingDataPattern, rapidRestartsPattern, inTurn, rapidRestartsPattern,
-		},
+		opening: []*faultPattern{rapidRestartsPattern, crashPointsPattern, movingDataPattern, inTurn},
 		weights: map[*faultPattern]float64{
-			rapidRestartsPattern: 8, inTurn: 5, damagedFilesPattern: 1,
+			rapidRestartsPattern: 8, inTurn: 5, rapidFaultsPattern: 4, damagedFilesPattern: 1,
 		},
 	}
 )
@@ -45,7 +43,28 @@ func (p *planner) strategy() patternStrategy {
 	return nonRepairingStoreStrategy
 }
 
-func (s patternStrategy) weight(pt *faultPattern) float64 { return cmp.Or(s.weights[pt], 2) }
+func (p *planner) patternWeight(pt *faultPattern) float64 {
+	if pt == crashPointsPattern && p.hasCrashPointsLeft() {
+		return 8
+	}
+	return cmp.Or(p.strategy().weights[pt], 2)
+}
+
+// hasCrashPointsLeft reports whether a further round may reach a point that has not been tried. A
+// store may never return to some points, so the last round must have reached a new one.
+func (p *planner) hasCrashPointsLeft() bool {
+	done, points := p.finishedEntriesOf(crashPointsPattern), p.part.Tally.Points
+	if len(done) == 0 {
+		return true
+	}
+
+	for name, crashes := range done[len(done)-1].Summary.Points.Together {
+		if crashes > 0 && crashes == points.Together[name] {
+			return len(points.UntriedTogether()) > 0
+		}
+	}
+	return false
+}
 
 // faultWeights has the faults that published bugs of Dynamo-like stores need. Each line has one
 // such condition, and begins with the fault that brings it about most surely.
@@ -72,9 +91,10 @@ var formWeights = map[string]float64{plainData: 4, unusualKeys: 2.5, largeValues
 
 // patternWeightOverrides overrides the weight of a workload or a form of data within one pattern.
 var patternWeightOverrides = map[*faultPattern]map[string]float64{
-	rapidRestartsPattern: {kv.Unique: 16},  // this workload shows every write that a crash loses
-	rapidFaultsPattern:   {kv.Unique: 24},  // its runs also end sooner, because no key has to settle
-	crashPointsPattern:   {kv.Unique: 24},  // likewise
+	rapidRestartsPattern: {kv.Unique: 16}, // this workload shows every write that a crash loses
+	rapidFaultsPattern:   {kv.Unique: 24}, // its runs also end sooner, because no key has to settle
+	crashPointsPattern:   {kv.Unique: 24}, // likewise
+	restartOfAllPattern:  {kv.Unique: 24},
 	movingDataPattern:    {unusualKeys: 8}, // transfers encode keys in their own way
 }
 
@@ -88,5 +108,5 @@ const (
 const (
 	avoidFailureFaultsEvery    = 2 // it leaves out the faults of a failure
 	followUpLeadEvery          = 3 // it may follow up a lead
-	keepCrashingWorkloadsEvery = 4 // it keeps the workloads under which nodes crash or hang
+	keepCrashingWorkloadsEvery = 5 // it keeps the workloads under which nodes crash or hang
 )

@@ -47,53 +47,79 @@ func (p huntPage) effortSummary() string {
 	return text
 }
 
+// leftOutLines says briefly what a hunt that has passed did not try.
+func (p huntPage) leftOutLines() []string {
+	if p.Plan.Target == "" || p.Verdict != harness.Valid {
+		return nil
+	}
+	return slices.Concat(p.untriedLines(), []string{p.missingSituationsLine(), p.episodeShareLine()})
+}
+
 // untestedLines returns lines with the workloads, faults and settings that have not run.
-func (p huntPage) untestedLines() (lines []string) {
-	var untried []string
-	for _, row := range p.Rows() {
-		if row.Runs == 0 && !strings.HasPrefix(row.Name, result.SituationRowName("")) {
-			untried = append(untried, row.Name)
-		}
-	}
-	if len(untried) > 0 {
-		lines = append(lines, "not tried: "+joinRowNames(untried))
-	}
-	if needed := p.budgetForAllFaultKinds(); needed > 0 {
-		lines = append(lines, fmt.Sprintf("at this pace, every kind of fault needs --budget %.0fm", needed.Minutes()))
-	}
+func (p huntPage) untestedLines() []string {
+	lines := p.untriedLines()
 	if len(p.Plan.Unavailable) > 0 {
 		lines = append(lines, "not possible here: "+joinRowNames(p.Plan.Unavailable))
 	}
 	return lines
 }
 
-// budgetForAllFaultKinds estimates the budget that a hunt needs if it has used up its own before it
-// could try every kind of fault. Otherwise it returns 0.
-func (p huntPage) budgetForAllFaultKinds() time.Duration {
-	kinds, tried := p.availableWorkloadsOrFaults(result.FaultRowName("")), 0
-	for _, kind := range kinds {
-		tried += min(p.Tally.Tried[result.FaultRowName(kind)].Runs, 1)
+// untriedLines names those that were possible, and the budget for the kinds of fault and the
+// settings.
+func (p huntPage) untriedLines() (lines []string) {
+	var untried []string
+	var offered, tried int
+	for _, row := range p.Rows() {
+		if row.Runs == 0 && !strings.HasPrefix(row.Name, result.SituationRowName("")) {
+			untried = append(untried, row.Name)
+		}
+		isKindOrSetting := strings.HasPrefix(row.Name, result.FaultRowName("")) ||
+			strings.HasPrefix(row.Name, result.SettingRowName(""))
+		if isKindOrSetting && slices.Contains(p.Plan.Offered, row.Name) {
+			offered, tried = offered+1, tried+min(row.Runs, 1)
+		}
 	}
 
-	hasUsedBudget := p.Plan.Budget > 0 && p.Took >= p.Plan.Budget/2 && p.Tally.Found == 0
-	if tried == len(kinds) || !hasUsedBudget || p.Plan.OnlyEpisodes {
-		return 0
+	if len(untried) > 0 {
+		lines = append(lines, "not tried: "+joinRowNames(untried))
 	}
-	needed := max(p.Took, p.Plan.Budget) * time.Duration(len(kinds)) / time.Duration(max(tried, 1))
-	return needed.Truncate(time.Minute) + time.Minute
+	if needed := p.budgetAtThisPace(tried, offered); needed != "" && !p.Plan.OnlyEpisodes {
+		lines = append(lines, "at this pace, every kind of fault and every setting needs --budget "+needed)
+	}
+	return lines
 }
 
-// gapLines says what a hunt has left out although its grid may show no gap.
-func (p huntPage) gapLines() (lines []string) {
+// budgetAtThisPace estimates the budget that a hunt needs if it has used up its own before it could
+// try all of something. Otherwise it returns "".
+func (p huntPage) budgetAtThisPace(tried, all int) string {
+	hasUsedBudget := p.Plan.Budget > 0 && p.Took >= p.Plan.Budget/2 && p.Tally.Found == 0
+	if tried >= all || !hasUsedBudget {
+		return ""
+	}
+
+	needed := max(p.Took, p.Plan.Budget) * time.Duration(all) / time.Duration(max(tried, 1))
+	if needed >= 2*time.Hour {
+		return fmt.Sprintf("%dh", needed/time.Hour+1)
+	}
+	return fmt.Sprintf("%dm", needed/time.Minute+1)
+}
+
+func (p huntPage) missingSituationsLine() string {
 	var situations []string
 	for _, row := range p.Rows() {
 		if name, ok := strings.CutPrefix(row.Name, result.SituationRowName("")); ok && row.Runs == 0 {
 			situations = append(situations, name)
 		}
 	}
+	return story.With("no run had ", strings.Join(situations, ", or "))
+}
 
-	if len(situations) > 0 {
-		lines = append(lines, "no run had "+strings.Join(situations, ", or "))
+// gapLines says what a hunt has left out although its grid may show no gap.
+func (p huntPage) gapLines() (lines []string) {
+	for _, line := range []string{p.missingSituationsLine(), p.episodeShareLine()} {
+		if line != "" {
+			lines = append(lines, line)
+		}
 	}
 	if points := p.Tally.Points; len(points.UntriedTogether()) > 0 {
 		lines = append(lines, fmt.Sprintf("%d of %d crash points not tried on all nodes at once: "+

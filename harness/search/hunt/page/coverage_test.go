@@ -1,6 +1,7 @@
 package page
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -35,14 +36,15 @@ func TestValidHuntSaysWhatItHasLeftOut(t *testing.T) {
 func TestShortHuntSaysWhatBudgetItsFaultsNeed(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*result.Result)
-		want   time.Duration
+		want   string
 	}{
-		"one of three kinds":    {func(*result.Result) {}, 4 * time.Minute},
-		"longer than planned":   {func(r *result.Result) { r.Took = 150 * time.Second }, 8 * time.Minute},
-		"ended early":           {func(r *result.Result) { r.Took = 20 * time.Second }, 0},
-		"busy with its failure": {func(r *result.Result) { r.Tally.Found = 1 }, 0},
-		"only episodes":         {func(r *result.Result) { r.Plan.OnlyEpisodes = true }, 0},
-		"every kind":            {func(r *result.Result) { r.Plan.Offered = []string{"fault kill"} }, 0},
+		"one of three kinds":    {func(*result.Result) {}, "4m"},
+		"longer than planned":   {func(r *result.Result) { r.Took = 150 * time.Second }, "8m"},
+		"and a setting":         {func(r *result.Result) { r.Plan.Offered = append(r.Plan.Offered, "setting w=1") }, "5m"},
+		"ended early":           {func(r *result.Result) { r.Took = 20 * time.Second }, ""},
+		"busy with its failure": {func(r *result.Result) { r.Tally.Found = 1 }, ""},
+		"only episodes":         {func(r *result.Result) { r.Plan.OnlyEpisodes = true }, ""},
+		"every kind":            {func(r *result.Result) { r.Plan.Offered = []string{"fault kill"} }, ""},
 	} {
 		r := result.Result{Took: 50 * time.Second, Plan: result.Plan{
 			Budget: time.Minute, Offered: []string{"fault crash", "fault kill", "fault clock"},
@@ -50,8 +52,8 @@ func TestShortHuntSaysWhatBudgetItsFaultsNeed(t *testing.T) {
 		r.Tally.Tried = map[string]result.Row{"fault kill": {Runs: 3}}
 		c.change(&r)
 
-		if got := (huntPage{r}).budgetForAllFaultKinds(); got != c.want {
-			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		if _, got, _ := strings.Cut(strings.Join(huntPage{r}.untriedLines(), "\n"), "--budget "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

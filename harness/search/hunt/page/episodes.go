@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/nemesis/episode"
 )
@@ -39,5 +40,19 @@ func (p huntPage) EpisodeCount() string {
 	if p.Plan.Episodes == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d of %d episodes", len(p.EpisodeRows()), p.Plan.Episodes)
+	return fmt.Sprintf("%d of %s episodes", len(p.EpisodeRows()), report.GroupDigits(p.Plan.Episodes))
+}
+
+// episodeShareLine gives the share of the episodes that have run, and the budget for all of them.
+func (p huntPage) episodeShareLine() string {
+	done := len(p.EpisodeRows())
+	if p.Plan.Episodes <= done {
+		return ""
+	}
+
+	line := fmt.Sprintf("ran %s (%s)", p.EpisodeCount(), report.FormatPercent(float64(done)/float64(p.Plan.Episodes)))
+	if needed := p.budgetAtThisPace(done, p.Plan.Episodes); needed != "" && done > 0 {
+		line += "; at this pace, all need --budget " + needed + ", or several hunts with --state"
+	}
+	return line
 }

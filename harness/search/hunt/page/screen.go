@@ -59,7 +59,7 @@ func Screen(r result.Result) report.Screen {
 		}
 	}
 
-	s.Notes = slices.Concat(s.Notes, p.warningsWith(p.missedClaimsLine()), p.briefScope())
+	s.Notes = slices.Concat(s.Notes, p.warningsWith(p.missedClaimsLine()), p.briefScope(), p.leftOutLines())
 	return s
 }
 

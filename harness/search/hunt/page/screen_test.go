@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"cartwheel/harness"
@@ -50,4 +51,18 @@ func TestScreenGivesTheReasonOfUnknownRunsWithItsNumbers(t *testing.T) {
 		Count: 1, Problem: "UNKNOWN: fault f2 was not verified",
 	})
 	expectInReport(t, screenOf(t, r), "unknown in 1 of 2 runs, for example: fault f2 was not verified")
+}
+
+func TestScreenOfAValidHuntSaysWhatWasLeftOut(t *testing.T) {
+	r := result.Result{Verdict: harness.Valid, Took: 5 * time.Minute, Plan: result.Plan{
+		Target: "shop", Budget: 5 * time.Minute, Episodes: 200,
+		Offered: []string{"fault kill", "fault clock", "setting copies=2", "situation unusual keys"},
+	}}
+	r.Tally.Tried = map[string]result.Row{
+		"fault kill": {Runs: 2}, "episode kill": {Runs: 1}, "episode pause": {Runs: 1},
+	}
+
+	expectInReport(t, screenOf(t, r),
+		"not tried: fault clock and setting copies=2", "every setting needs --budget 16m", "no run had unusual keys",
+		"ran 2 of 200 episodes (1.0%); at this pace, all need --budget 9h")
 }
