@@ -129,6 +129,7 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		return harness.Reading{}, err
 	}
 
+	c.api.learnFromLaterPage(op, e)
 	e.reading.Answer = c.api.describeAnswer(e)
 	return e.reading, e.err
 }

@@ -201,6 +201,12 @@ func TestWrongPathOfTheTokenAccusesNoStore_Slow(t *testing.T) {
 	s.expect(t, harness.Unknown, "check the paths in api.scan")
 }
 
+func TestListingThatEndsEarlyNeedsNoQuestionOnceALaterPageHadKeys_Slow(t *testing.T) {
+	s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
+	s.listsBelowCursor = true
+	s.expect(t, harness.Invalid)
+}
+
 func TestPageInANewFormIsAskedAbout_Slow(t *testing.T) {
 	s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.override = func(r fakeRequest) string {

@@ -49,6 +49,7 @@ type fakeStore struct {
 	listsDeleted                      bool
 	listedAs                          string // a format for the keys of a page; optional
 	listsInclusively, omitsEmptyList  bool
+	listsBelowCursor                  bool // the cursor replaces the prefix
 	// override may replace the answer to a request, which then has no effect.
 	override func(r fakeRequest) string
 
@@ -157,6 +158,10 @@ func (s *runningStore) apply(r fakeRequest) string {
 }
 
 func (s *runningStore) listKeys(page harness.Page) string {
+	if s.listsBelowCursor {
+		page.Prefix = cmp.Or(page.After, page.Prefix)
+	}
+
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.expiries)), func(key string) bool {
 		_, exists := s.values[key]
 		return !exists && !s.listsDeleted || !strings.HasPrefix(key, page.Prefix) || key < page.After ||
