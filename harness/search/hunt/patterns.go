@@ -60,7 +60,6 @@ var (
 	pauseOne      = namedFault{nemesis.PauseKind, "one"}
 	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
 	halves        = namedFault{nemesis.PartitionKind, "halves"}
-	crashPowerAll = namedFault{nemesis.CrashKind, "power-all"}
 	crashEach     = namedFault{nemesis.CrashKind, nemesis.AtEachCall}
 	crashDegraded = namedFault{nemesis.CrashKind, nemesis.AtEachCallDegraded}
 	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}

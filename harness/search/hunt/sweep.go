@@ -20,6 +20,9 @@ const (
 	sweepLoadTime  = 2 * time.Second // of a round without faults
 	sweepFaultTime = 3 * time.Second // beyond the store's notice
 	sweepRate      = 80
+	// otherKindsDueAfter is when the kinds get their turn that no episode has. They take longer than the
+	// other steps, and fewer bugs need them than need the first episodes.
+	otherKindsDueAfter = 2 * time.Minute
 	// sweepTriesMax limits how often a step begins, because other rounds may cut it off.
 	sweepTriesMax = 2
 )
@@ -71,6 +74,10 @@ func (p *planner) sweepSteps() (steps []sweepStep) {
 		steps = append(steps, sweepStep{restartOfAllPattern.name, func() round {
 			return p.drawRound(forSweep, faultSelection{restartOfAllPattern, []namedFault{f}}, nil)
 		}})
+	}
+
+	if len(p.possibleEpisodes()) > 0 && p.elapsed < min(otherKindsDueAfter, cmp.Or(p.part.Plan.Budget/2, forever)) {
+		return steps
 	}
 
 	others := filter(offered, func(f namedFault) bool {
@@ -177,13 +184,13 @@ func (p *planner) nodeDownRound(f namedFault, turn int) round {
 	return r
 }
 
-// faultOnAllNodes returns the harshest way to restart all nodes. If the store is known to fail in a
+// faultOnAllNodes returns a power loss if that is possible. But if the store is known to fail in a
 // power loss, a kill shows more.
 func (p *planner) faultOnAllNodes(offered []namedFault) (namedFault, bool) {
 	if slices.ContainsFunc(p.known.Names(), needsPowerLoss) {
 		return firstOffered(offered, killAll, powerAll)
 	}
-	return firstOffered(offered, crashPowerAll, powerAll, killAll)
+	return firstOffered(offered, powerAll, killAll)
 }
 
 func needsPowerLoss(name string) bool {

@@ -38,7 +38,7 @@ func TestSweepTriesEachValueOfASettingWithOneNodeDown(t *testing.T) {
 		"load under kill=one, on 5 nodes, with copies=3 (80/s)",
 		"load under kill=one, on 4 nodes, with copies=2 (80/s)",
 		"load under kill=one, on 5 nodes, with copies=1 (80/s)",
-		"load under crash=power-all, on 5 nodes, with copies=3 (200/s, values of 4096 bytes)",
+		"load under power=all, on 5 nodes, with copies=3 (200/s, values of 4096 bytes)",
 	}
 	if diff := cmp.Diff(want, got[:min(len(got), len(want))]); diff != "" {
 		t.Error(diff)
