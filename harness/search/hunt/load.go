@@ -187,8 +187,8 @@ func (p *planner) drawWriteHeavyTraffic(r *round) {
 	p.drawRateClientsAndKeys(r, p.oneIn(2))
 }
 
-// drawSteadyWrites keeps some writes in flight, but writes few enough keys to check them quickly. The
-// values are large enough to make a store flush or switch its log within seconds.
+// drawSteadyWrites keeps some writes in flight, but writes few enough keys to check them quickly.
+// The values are large enough to make a store flush or switch its log within seconds.
 func (p *planner) drawSteadyWrites(r *round) {
 	if p.allWorkloadsAccept(harness.AdjustValueSize, *r) {
 		setDefault(&r.ValueSize, formatByteSize(min(p.offer.ValueLimit, mediumValueBytesMax)))

@@ -20,8 +20,8 @@ const (
 	sweepLoadTime  = 2 * time.Second // of a round without faults
 	sweepFaultTime = 3 * time.Second // beyond the store's notice
 	sweepRate      = 80
-	// otherKindsDueAfter is when the kinds get their turn that no episode has. They take longer than the
-	// other steps, and fewer bugs need them than need the first episodes.
+	// otherKindsDueAfter is when the kinds get their turn that no episode has. They take longer
+	// than the other steps, and fewer bugs need them than need the first episodes.
 	otherKindsDueAfter = 2 * time.Minute
 	// sweepTriesMax limits how often a step begins, because other rounds may cut it off.
 	sweepTriesMax = 2

@@ -41,6 +41,8 @@ type API struct {
 	schema      atomic.Pointer[schema] // of gRPC; with reflection it is nil until a node has answered
 	// listingAdvice is set if the description may not fit the healthy store's listings.
 	listingAdvice atomic.Pointer[[]string]
+	// unconfirmedPages are those of a trial whose listing has ended early.
+	unconfirmedPages atomic.Pointer[[]observation]
 
 	mu    sync.Mutex
 	usual map[answerKind]usualAnswers
@@ -129,7 +131,7 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		return harness.Reading{}, err
 	}
 
-	c.api.learnFromLaterPage(op, e)
+	c.api.confirmTrialPages(op, e)
 	e.reading.Answer = c.api.describeAnswer(e)
 	return e.reading, e.err
 }

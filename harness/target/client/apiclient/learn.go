@@ -116,12 +116,13 @@ func (api *API) addUsualAnswers(observations []observation) {
 	}
 }
 
-// learnFromLaterPage takes a page as usual if the trial has not got beyond its first page. A later page
-// with keys shows that the paths of the keys and of the token are right.
-func (api *API) learnFromLaterPage(op harness.Op, e *exchange) {
-	hasLaterKeys := op.Page != nil && op.Page.After != "" &&
-		e.outcome == outcomeListed && len(e.reading.Listing.Keys) > 0
-	if hasLaterKeys && len(api.usualAnswersOf(e.kind()).examples) == 0 {
-		api.addUsualAnswers([]observation{{e}})
+// confirmTrialPages takes the pages as usual that the trial has had to set aside, if an exchange is
+// a later page with keys. That shows that the paths of the keys and of the token are right.
+func (api *API) confirmTrialPages(op harness.Op, e *exchange) {
+	if op.Page == nil || op.Page.After == "" || e.outcome != outcomeListed || len(e.reading.Listing.Keys) == 0 {
+		return
+	}
+	if pages := api.unconfirmedPages.Swap(nil); pages != nil {
+		api.addUsualAnswers(*pages)
 	}
 }

@@ -107,9 +107,9 @@ func (t *keyTrial) tryMisses(ctx context.Context, writtenKey string) bool {
 }
 
 // tryListings lists the keys of all trials page by page, and then a prefix without keys. The answers
-// count only if the listing had more keys than one page holds, because a wrong path in the description
-// would otherwise make the store seem to omit keys. If the description may not fit the pages, the
-// client doubts all later ones.
+// count only once some listing has had more keys than one page holds, because a wrong path in the
+// description would otherwise make the store seem to omit keys. If the description may not fit the
+// pages, the client doubts all later ones.
 func (t *keyTrial) tryListings(ctx context.Context, prefix string) bool {
 	scan := func(page harness.Page) harness.Op { return harness.Op{F: harness.Scan, Page: &page} }
 	before, keys := len(t.observations), 0
@@ -133,6 +133,7 @@ func (t *keyTrial) tryListings(ctx context.Context, prefix string) bool {
 		api.listingAdvice.Store(&advice)
 	}
 	if keys <= trialPageLimit && page.After == "" {
+		api.unconfirmedPages.Store(new(slices.Clone(t.observations[before:])))
 		t.observations = t.observations[:before]
 		return false
 	}
