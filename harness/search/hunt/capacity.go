@@ -13,10 +13,13 @@ import (
 // of the hunt.
 
 const (
-	capacityPollInterval = 5 * time.Second
-	clustersMax          = 6
-	idleShareToGrow      = 0.5     // of what one cluster uses
-	memoryRoom           = 3 << 30 // bytes that must be available for a further cluster
+	// Clusters are often idle at the same time by chance. So once there is one for each core, a further
+	// one needs a longer measurement.
+	shortMeasurement, longMeasurement = 5 * time.Second, 20 * time.Second
+
+	clustersPerCore, clustersMax = 2, 6
+	idleShareToGrow              = 0.5     // of what one cluster uses
+	memoryRoom                   = 3 << 30 // bytes that must be available for a further cluster
 )
 
 // A clusterLimit decides how many clusters run at a time.
@@ -31,16 +34,21 @@ func newClusterLimit(fixed int) clusterLimit {
 	if fixed > 0 {
 		return clusterLimit{now: fixed, most: fixed}
 	}
-	return clusterLimit{now: 1, most: min(max(runtime.GOMAXPROCS(0), 2), clustersMax)}
+	return clusterLimit{now: 1, most: min(clustersPerCore*runtime.GOMAXPROCS(0), clustersMax)}
 }
 
 // update measures the machine, if that is due. A measurement counts only if all allowed clusters
 // were running, and none was starting: nodes that start mostly wait, which hides what they will
 // use.
 func (c *clusterLimit) update(isRepresentative bool) {
+	length := shortMeasurement
+	if c.now >= runtime.GOMAXPROCS(0) {
+		length = longMeasurement
+	}
+
 	if !isRepresentative {
 		c.last, c.measuredAt = monitor.MeasureMachine(), time.Now()
-	} else if time.Since(c.measuredAt) >= capacityPollInterval {
+	} else if time.Since(c.measuredAt) >= length {
 		c.measuredAt = time.Now()
 		c.adjust(monitor.MeasureMachine())
 	}

@@ -25,6 +25,9 @@ func (h *Hunt) loop(ctx context.Context) error {
 	defer again.Stop()
 
 	for h.beginRounds(ctx); len(h.running)+h.closingClusters > 0; h.beginRounds(ctx) {
+		isStarting := slices.ContainsFunc(h.running, (*attempt).isStartingNodes)
+		h.clusters.limit.update(len(h.running) == h.clusters.limit.now && !isStarting)
+
 		select {
 		case call := <-h.loopCalls:
 			call()
@@ -58,9 +61,6 @@ func (h *Hunt) callInLoop(call func()) {
 // beginRounds begins the next rounds while there is room for them. If there are none, it gives up
 // the idle clusters.
 func (h *Hunt) beginRounds(ctx context.Context) {
-	isStarting := func(a *attempt) bool { return !a.observer.answered.Load() && len(a.earlierSeeds) == 0 }
-	h.clusters.limit.update(len(h.running) == h.clusters.limit.now && !slices.ContainsFunc(h.running, isStarting))
-
 	for ctx.Err() == nil {
 		r, ok := h.planner.next(h.elapsed(), roundsOf(h.running))
 		switch {

@@ -87,6 +87,11 @@ func (a *attempt) saysNothing() bool {
 	return a.wasShortened() && len(doubt.Of(a.Result).Except(doubt.Coverage, doubt.Setup)) == 0
 }
 
+// isStartingNodes reports whether the run has a new cluster, which has not answered yet.
+func (a *attempt) isStartingNodes() bool {
+	return len(a.earlierSeeds) == 0 && !a.observer.answered.Load()
+}
+
 // wasCrowdedOut reports whether the hunt's other clusters may have taken the processors from the
 // run.
 func (a *attempt) wasCrowdedOut() bool {
@@ -114,6 +119,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 
 	a := h.newAttempt(r)
 	c, surplus := h.clusters.acquire(r, a.observer)
+	a.notePastOf(c)
 	c.Points = map[string]int{}
 	addCounts(c.Points, p.earlier.Points)
 	addCounts(c.Points, p.part.Tally.Points.Calls)
@@ -132,7 +138,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		if err := errors.Join(h.giveUpClusters(ctx, surplus...), h.controlRedundancy(ctx, a, c)); err != nil {
 			a.Result, a.err = engine.NotStartedResult(err)
 		} else {
-			h.callInLoop(func() { a.notePastOf(c) })
+			h.callInLoop(func() { a.notePastOf(c) }) // again, after a check of redundancy
 			h.runAttempt(running, a, c)
 		}
 		for _, earlier := range controls {

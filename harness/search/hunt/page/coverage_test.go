@@ -40,7 +40,7 @@ func TestShortHuntSaysWhatBudgetItsFaultsNeed(t *testing.T) {
 	}{
 		"one of three kinds":    {func(*result.Result) {}, "4m"},
 		"longer than planned":   {func(r *result.Result) { r.Took = 150 * time.Second }, "8m"},
-		"and a setting":         {func(r *result.Result) { r.Plan.Offered = append(r.Plan.Offered, "setting w=1") }, "5m"},
+		"a setting":             {func(r *result.Result) { r.Plan.Offered = []string{"setting w=1"} }, "2m"},
 		"ended early":           {func(r *result.Result) { r.Took = 20 * time.Second }, ""},
 		"busy with its failure": {func(r *result.Result) { r.Tally.Found = 1 }, ""},
 		"only episodes":         {func(r *result.Result) { r.Plan.OnlyEpisodes = true }, ""},
