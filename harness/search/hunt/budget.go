@@ -117,7 +117,7 @@ func (p *planner) timeLimit(r round) time.Duration {
 		return p.loadTimeBeforeDeadline()
 	case r.UsesOvertime:
 		return min(p.timeLeftWithout(0)+p.usableOvertime(), p.loadTimeBeforeDeadline())
-	case r.Purpose == forComparison: // a verdict may depend on it
+	case r.Purpose == forComparison, r.isEpisode(): // a part of such a run shows little
 		return p.timeLeftWithout(0)
 	}
 	return p.timeLeft()
