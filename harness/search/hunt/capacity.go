@@ -13,8 +13,8 @@ import (
 // of the hunt.
 
 const (
-	// Clusters are often idle at the same time by chance. So once there is one for each core, a further
-	// one needs a longer measurement.
+	// Clusters are often idle at the same time by chance. So once there is one for each core, a
+	// further one needs a longer measurement.
 	shortMeasurement, longMeasurement = 5 * time.Second, 20 * time.Second
 
 	clustersPerCore, clustersMax = 2, 6

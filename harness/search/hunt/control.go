@@ -25,7 +25,7 @@ func (p *planner) nextControlRun() (round, bool) {
 		return round{}, false
 	}
 
-	r := p.faultFreeRound(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
+	r := p.faultFreeRound(forControl, min(cmp.Or(p.userChoices.Time, faultFreeTime), faultFreeTime))
 	r.Nodes, r.Settings = coming.Nodes, coming.Settings
 	if r.isOnSmallestCluster(p.offer) {
 		r.useSmallestCluster(p.offer)

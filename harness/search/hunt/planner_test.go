@@ -338,6 +338,9 @@ func TestControlRunsComeBeforeAnyFault(t *testing.T) {
 		if got != want {
 			t.Errorf("own nodes: %t: got %q, want %q", own, got, want)
 		}
+		if got := p.roundsFor(forControl)[0].Time; got != faultFreeTime {
+			t.Errorf("own nodes: %t: the first control run lasts %v, want %v", own, got, faultFreeTime)
+		}
 	}
 }
 
