@@ -34,6 +34,7 @@ require (
 	github.com/jstemmer/go-junit-report/v2 v2.1.0
 	github.com/mattn/go-shellwords v1.0.19
 	github.com/mdlayher/netlink v1.11.2
+	github.com/moby/sys/user v0.5.1
 	github.com/nats-io/nats.go v1.56.0
 	github.com/nats-io/nkeys v1.0.0
 	github.com/onsi/ginkgo/v2 v2.40.4
@@ -130,7 +131,6 @@ require (
 	github.com/moby/docker-image-spec v1.3.1 // indirect
 	github.com/moby/spdystream v0.5.1 // indirect
 	github.com/moby/sys/atomicwriter v0.3.0 // indirect
-	github.com/moby/sys/user v0.5.1 // indirect
 	github.com/moby/term v0.5.2 // indirect
 	github.com/morikuni/aec v1.1.0 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect
