@@ -19,6 +19,8 @@ const (
 	// prolongedRequestsPerDetectionTime gives each node enough reads and writes to show its
 	// recovery.
 	prolongedRequestsPerDetectionTime = 300
+	// lateFailuresEnough leaves a margin, because the checker does not count every request.
+	lateFailuresEnough = 10
 )
 
 // A serviceWatch follows the requests of a round to the nodes that must serve.
@@ -27,6 +29,10 @@ type serviceWatch struct {
 	hasServed    map[harness.NodeID]bool // has an entry for each node that must serve
 	failingUntil time.Duration           // a node counts as failing for a while after each failure
 	patience     time.Duration           // that while
+
+	// A request that begins after lateFrom and fails shows an outage, and no slow failover.
+	lateFrom     time.Duration
+	lateFailures int
 }
 
 // watchService returns a watch for a round that begins now. It is nil if the store claims nothing
@@ -41,7 +47,10 @@ func (e *episodeRun) watchService() *serviceWatch {
 		return nil
 	}
 
-	w := &serviceWatch{began: e.now(), hasServed: map[harness.NodeID]bool{}, patience: e.detectionTime()}
+	w := &serviceWatch{
+		began: e.now(), hasServed: map[harness.NodeID]bool{}, patience: e.detectionTime(),
+		lateFrom: e.lastChange + uptime.FailoverTimeMax(e.opts.Workload.Terms.TimeLimits),
+	}
 	for _, n := range members {
 		away := slices.DeleteFunc(slices.Clone(members), func(other harness.NodeID) bool {
 			return !slices.ContainsFunc(faults, func(f harness.Fault) bool {
@@ -69,14 +78,26 @@ func (w *serviceWatch) noteCompletion(invocation, done harness.Op) {
 		w.hasServed[invocation.Node] = true
 	default:
 		w.failingUntil = done.Time + w.patience
+		if invocation.Time >= w.lateFrom {
+			w.lateFailures++
+		}
 	}
 }
 
 // prolongRoundWhileNodesFail returns when the nodes serve, or when they have failed for long enough
 // to violate the claim.
 func (e *episodeRun) prolongRoundWhileNodesFail(ctx context.Context) {
-	w, end := e.round.service, e.lastChange+uptime.MinFaultTimeForOutage(e.opts.Workload.Terms.TimeLimits)
-	for w != nil && !e.hasEnded(ctx) && e.now() < end {
+	w := e.round.service
+	if w == nil {
+		return
+	}
+
+	// Clients whose requests hang may begin a late one only after a timeout, and that must time out
+	// too.
+	const margin = time.Second
+	earliestEnd := e.lastChange + uptime.MinFaultTimeForOutage(e.opts.Workload.Terms.TimeLimits)
+	latestEnd := max(earliestEnd, w.lateFrom+2*e.opts.OpTimeout+margin)
+	for !e.hasEnded(ctx) && e.now() < latestEnd && (e.now() < earliestEnd || w.lateFailures < lateFailuresEnough) {
 		oldest, isWaiting := e.oldestRequestInDoubt(w)
 		isFailing := e.now() < w.failingUntil || isWaiting && e.now()-oldest >= hangingRequestMin
 		if !isFailing && !isWaiting {

@@ -180,11 +180,17 @@ func (c *availabilityCheck) lateFailureLeads(s steadyPeriod, required batch.Requ
 	return []harness.Lead{{Kind: harness.LeadSlowRecovery, Text: o.summary(), At: s.from}}
 }
 
+// FailoverTimeMax returns the time from the start of a fault after which a request that begins must
+// be served, even by a store whose failover is slow.
+func FailoverTimeMax(p harness.TimeLimits) time.Duration {
+	return p.Notice + max(sustainedMin, p.Notice)
+}
+
 // MinFaultTimeForOutage returns how long a fault must last for an outage under it to be a violation
 // by itself. A request must begin late enough and then time out, and clients whose requests hang
 // begin their next request only after each timeout.
 func MinFaultTimeForOutage(p harness.TimeLimits) time.Duration {
-	late := p.Notice + max(sustainedMin, p.Notice)
+	late := FailoverTimeMax(p)
 	if p.Timeout > 0 {
 		late = (late + p.Timeout - 1).Truncate(p.Timeout)
 	}
