@@ -33,6 +33,7 @@ const (
 	awaitsEveryReplica elasticDefect = "requests wait for all replicas"
 	failsOverSlowly    elasticDefect = "requests need all replicas for four seconds"
 	hidesKeysOnOneNode elasticDefect = "reads through n4 find nothing"
+	cachesOneKey       elasticDefect = "n4 answers for one overwritten key from a stale cache"
 	dropsCopyLate      elasticDefect = "n2 drops a copy long after the last write"
 )
 
@@ -56,7 +57,9 @@ type elasticStore struct {
 	began, ended time.Time
 
 	lastWrite         time.Time
-	awaySince         time.Time // when a node was first missed; zero while all are there
+	awaySince         time.Time                 // when a node was first missed; zero while all are there
+	cache             map[string]elasticVersion // of n4
+	staleKey          string                    // the first that was overwritten there
 	hasDroppedCopy    bool
 	getsSinceLastCopy int
 }
@@ -77,7 +80,7 @@ type elasticVersion struct {
 
 func newElasticStore(nodes int, defect elasticDefect) *elasticStore {
 	s := &elasticStore{Cluster: fake.New(nodes), defect: defect, nodes: map[harness.NodeID]*elasticNode{}}
-	s.members = s.Nodes()
+	s.members, s.cache = s.Nodes(), map[string]elasticVersion{}
 	s.node("n3").isDead = defect == deadUntilRestart
 	return s
 }
@@ -177,7 +180,7 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	time.Sleep(time.Millisecond)
 	defer func() {
 		if err != nil && s.defect == awaitsEveryReplica {
-			time.Sleep(3 * time.Second)
+			time.Sleep(4500 * time.Millisecond)
 		}
 	}()
 
@@ -204,7 +207,7 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	case op.F == harness.Get && s.defect == hidesKeysOnOneNode && n == "n4":
 	case op.F == harness.Get:
 		s.getsSinceLastCopy++
-		found = newerOf(s.node(reached[0]).get(op.Key), s.node(reached[1]).get(op.Key))
+		found = s.throughCache(n, op.Key, newerOf(s.node(reached[0]).get(op.Key), s.node(reached[1]).get(op.Key)))
 	default:
 		return reading, s.write(n, op, reached)
 	}
@@ -231,6 +234,16 @@ func (s *elasticStore) quorum() int {
 		}
 	}
 	return 2
+}
+
+func (s *elasticStore) throughCache(n harness.NodeID, key string, found elasticVersion) elasticVersion {
+	if s.defect != cachesOneKey || n != "n4" {
+		return found
+	}
+	if key != s.staleKey {
+		s.cache[key] = found
+	}
+	return s.cache[key]
 }
 
 func (s *elasticStore) dropCopyIfDue() {
@@ -260,6 +273,10 @@ func (s *elasticStore) write(coordinator harness.NodeID, op harness.Op, reached 
 	}
 
 	s.writes, s.lastWrite = s.writes+1, time.Now()
+	if _, isCached := s.cache[op.Key]; isCached && s.staleKey == "" && op.Value != "" {
+		s.staleKey = op.Key
+	}
+
 	version := elasticVersion{s.writes, op.Value}
 	for _, o := range stored {
 		if node := s.node(o); node.isDiskFaulty {

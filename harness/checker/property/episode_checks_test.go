@@ -36,7 +36,7 @@ func TestEpisodeChecksTheClaimOfAvailability_Slow(t *testing.T) {
 	}
 }
 
-func TestKeysWithEqualCopiesAreReadOnce(t *testing.T) {
+func TestKeysWithEqualCopiesNeedFewReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 256
 		store := newElasticStore(5, "")
@@ -45,8 +45,8 @@ func TestKeysWithEqualCopiesAreReadOnce(t *testing.T) {
 		if res := test.run(t, store); res.Verdict != harness.Valid {
 			t.Fatalf("got %s %q, want a valid run", res.Verdict, res.Reasons)
 		}
-		if got := store.getsSinceLastCopy; got < keys || got > 2*keys {
-			t.Errorf("got %d final reads of %d keys, want one or two for each", got, keys)
+		if got := store.getsSinceLastCopy; got < keys || got >= 4*keys {
+			t.Errorf("got %d final reads of %d keys, want at least one and fewer than four for each", got, keys)
 		}
 	})
 }
@@ -57,6 +57,7 @@ func TestEqualCopiesHideNoDefect_Slow(t *testing.T) {
 		least int
 	}{
 		hidesKeysOnOneNode: {finalstate.StaleReplicaKind, 150}, // most keys, and not only a sample
+		cachesOneKey:       {finalstate.StaleReplicaKind, 1},
 		dropsCopyLate:      {replica.CopyWentBack, 1},
 	} {
 		res := elasticTest{Test: inEpisode("kill.quiet"), lines: []string{convergingCopies}}.runWith(t, defect)

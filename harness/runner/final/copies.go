@@ -47,7 +47,9 @@ func (f *keyReader) awaitCopiesConverged(
 	switch claimed := w.Terms.Replication; {
 	case claimed.Converges, claimed.N > 0:
 		keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
-		f.trustEqualCopies(equal)
+		if err == nil {
+			err = f.trustEqualCopies(equal)
+		}
 		return len(keys), mayConverge && claimed.Converges, err
 	case !w.LocalReads && claimed == harness.Replication{}:
 		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)

@@ -16,7 +16,7 @@
 //     converged only if its reads keep agreeing (convergence.go), and a write is lost only if none
 //     of the repeated reads shows it (repeated_reads.go).
 //   - That doubt is gone if the nodes have shown their own copies, and those are equal. Most such keys
-//     are read once, unless some read differs from its copies (equal_copies.go).
+//     are read through few nodes, unless some read differs from its copies (equal_copies.go).
 //   - A late handoff can overwrite good data. After faults, the phase therefore usually keeps
 //     reading until the time to settle has passed (reads.go).
 //   - A final read may itself start a read repair, so keys that converge in the first rounds do not

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/history/batch"
 )
 
 // fullyReadKeys is how many keys with equal copies are still read like any other. They show whether
@@ -16,28 +17,59 @@ import (
 const fullyReadKeys = 24
 
 // equalCopies has the keys whose local copies were equal before the final reads. Any replica gives
-// the same answer for such a key, so one read through one node is enough if it shows those copies.
+// the same answer for such a key, so it is read only through one node, and through those that may
+// have cached an earlier value. That is enough if these reads show the copies.
 type equalCopies struct {
 	byKey     map[string]property.EqualCopies
 	fullyRead map[string]bool
+	mayCache  map[keyOnNode]bool
 }
 
 // trustEqualCopies lets the final reads rely on the copies of some keys.
-func (f *keyReader) trustEqualCopies(byKey map[string]property.EqualCopies) {
+func (f *keyReader) trustEqualCopies(byKey map[string]property.EqualCopies) error {
 	// The workload's own checks may need an answer from every node.
 	w := f.opts.Workload
 	hasOwnChecks := w.FinalRead != nil || w.UnconvergedKeys != nil && !w.UnconvergedPerKey
 	if len(byKey) <= fullyReadKeys || !f.opts.Observed || hasOwnChecks {
-		return
+		return nil
 	}
 
-	f.equal = equalCopies{byKey: byKey, fullyRead: map[string]bool{}}
+	h, err := f.History()
+	if err != nil {
+		return err
+	}
+
+	f.equal = equalCopies{byKey: byKey, fullyRead: map[string]bool{}, mayCache: nodesWithEarlierValues(h)}
 	for _, key := range sampleKeys(f.opts.Stream("equal copies"), slices.Sorted(maps.Keys(byKey)), fullyReadKeys) {
 		f.equal.fullyRead[key] = true
 	}
+	return h.Err()
 }
 
-func (e equalCopies) needsOneRead(key string) bool {
+// nodesWithEarlierValues returns the nodes that have had a request for a key before its last write
+// had ended, apart from that write.
+func nodesWithEarlierValues(h *batch.History) map[keyOnNode]bool {
+	lastWrites := map[string]batch.Request{}
+	for r := range h.Requests().Where(func(r batch.Request) bool { return r.Inv.Changes }).All() {
+		lastWrites[r.Inv.Key] = r
+	}
+
+	nodes := map[keyOnNode]bool{}
+	for r := range h.Requests().All() {
+		last, isWritten := lastWrites[r.Inv.Key]
+		if isWritten && r.Inv.Index != last.Inv.Index && r.Inv.Time <= last.Done.Time {
+			nodes[keyOnNode{r.Inv.Key, r.Inv.Node}] = true
+		}
+	}
+	return nodes
+}
+
+// skips reports whether a round need not read a key through its i-th node.
+func (e equalCopies) skips(key string, i int, n harness.NodeID) bool {
+	return i > 0 && e.needsFewReads(key) && !e.mayCache[keyOnNode{key, n}]
+}
+
+func (e equalCopies) needsFewReads(key string) bool {
 	_, isEqual := e.byKey[key]
 	return isEqual && !e.fullyRead[key]
 }
@@ -63,7 +95,7 @@ func (e equalCopies) forget(keys []string) {
 	}
 }
 
-// inOrderOfReads spreads the single reads over the nodes. All rounds of a key begin with the same
+// inOrderOfReads spreads the first reads over the nodes. All rounds of a key begin with the same
 // node, because checkers detect a new round when a node is read again.
 func (e equalCopies) inOrderOfReads(key string, nodes []harness.NodeID) []harness.NodeID {
 	if e.byKey == nil || len(nodes) == 0 {
@@ -73,13 +105,13 @@ func (e equalCopies) inOrderOfReads(key string, nodes []harness.NodeID) []harnes
 	return slices.Concat(nodes[first:], nodes[:first])
 }
 
-// repeatReadsInDoubt is [keyReader.repeatAndCheckReads] for the keys that need more than one read.
+// repeatReadsInDoubt is [keyReader.repeatAndCheckReads] for the keys whose copies are not trusted.
 func (f *keyReader) repeatReadsInDoubt(ctx context.Context, keys []string) (wrong []string, err error) {
-	readOnce := selectKeys(keys, f.equal.needsOneRead)
-	wrong, err = f.repeatAndCheckReads(ctx, withoutKeys(keys, readOnce))
-	if err == nil && len(readOnce) > 0 && len(f.equal.byKey) == 0 { // those reads have just ended the trust
+	trusted := selectKeys(keys, f.equal.needsFewReads)
+	wrong, err = f.repeatAndCheckReads(ctx, withoutKeys(keys, trusted))
+	if err == nil && len(trusted) > 0 && len(f.equal.byKey) == 0 { // those reads have just ended the trust
 		var more []string
-		more, err = f.repeatAndCheckReads(ctx, readOnce)
+		more, err = f.repeatAndCheckReads(ctx, trusted)
 		wrong = append(wrong, more...)
 	}
 
@@ -89,7 +121,7 @@ func (f *keyReader) repeatReadsInDoubt(ctx context.Context, keys []string) (wron
 
 // forgetChangedCopies reads the equal copies again, because a late write may have reached one.
 func (f *keyReader) forgetChangedCopies(ctx context.Context) {
-	keys, nodes := selectKeys(f.load.Keys, f.equal.needsOneRead), f.Members()
+	keys, nodes := selectKeys(f.load.Keys, f.equal.needsFewReads), f.Members()
 	changed := make([][]string, len(nodes))
 
 	var reading sync.WaitGroup

@@ -68,10 +68,10 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) (covered int) 
 	read := func(key string) bool {
 		nodes, err := f.reader.Replicas(ctx, f.opts.Cluster, key)
 		for i, n := range f.sortDamagedLast(f.equal.inOrderOfReads(key, nodes)) {
-			if f.isDamaged(n) || i > 0 && f.equal.needsOneRead(key) {
+			if f.isDamaged(n) {
 				break
 			}
-			if f.skipReason(n, key, f.node(n).errors) != nil || !f.takesRepeatedReads(n) {
+			if f.equal.skips(key, i, n) || f.skipReason(n, key, f.node(n).errors) != nil || !f.takesRepeatedReads(n) {
 				continue
 			}
 			r := f.readThroughNode(ctx, f.reader, n, key)

@@ -16,10 +16,14 @@ import (
 )
 
 // readOnReplicas reads a key on all its replicas, and returns their distinct answers. A damaged node
-// need not answer. It stops after one read that shows the key's [equalCopies].
+// need not answer. It leaves out some nodes if the key has [equalCopies].
 func (f *keyReader) readOnReplicas(ctx context.Context, key string) (distinct []string, allAnswered bool, err error) {
 	allAnswered = true
-	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
+	for i, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
+		if f.equal.skips(key, i, n) {
+			continue
+		}
+
 		op, err := f.readReplica(ctx, n, key)
 		if err != nil {
 			return nil, false, err
@@ -29,10 +33,7 @@ func (f *keyReader) readOnReplicas(ctx context.Context, key string) (distinct []
 		} else if answer := op.CopyState(); f.answers.add(key, answer) {
 			distinct = append(distinct, answer)
 		}
-
-		if f.equal.compare(op); f.equal.needsOneRead(key) {
-			break
-		}
+		f.equal.compare(op)
 	}
 
 	if len(distinct) == 0 {
