@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/nemesis/inject/polls"
 )
 
 // describeProcess prints what a command must have, whoever starts it.
@@ -28,6 +29,16 @@ func TestPollSeesWhatExecSees(t *testing.T) {
 				when, got.Status, err, got.Output, wantStatus, want)
 		}
 		mustSucceed(t, c.Kill(ctx, "n1"), c.Restart(ctx, "n1"))
+	}
+
+	store, err := c.cluster.running.cli.ContainerInspect(ctx, c.ContainerID("n1"))
+	mustSucceed(t, err)
+	got, err := c.polls.client.Run(ctx, polls.Request{
+		Command: []string{"sh", "-c", "id -u >/dev/stdout"}, Timeout: time.Minute,
+		Container: store.ID, Init: store.State.Pid, User: "nobody", Env: store.Config.Env,
+	})
+	if err != nil || string(got.Output) != "65534\n" {
+		t.Errorf("another user: got %q, %v; want 65534 through /dev/stdout", got.Output, err)
 	}
 
 	if _, status, err := c.Poll(ctx, "n1", []string{"no-such-program"}); err != nil || status < 126 {

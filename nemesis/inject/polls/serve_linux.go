@@ -1,7 +1,6 @@
 package polls
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,10 +8,12 @@ import (
 	"io"
 	"net/rpc"
 	"net/rpc/jsonrpc"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -42,38 +43,52 @@ func (service) Run(q Request, reply *Reply) error {
 	ctx, cancel := context.WithTimeout(context.Background(), q.Timeout)
 	defer cancel()
 
-	// The thread ends as soon as the command has started, so that it keeps no volume mounted.
-	var command *exec.Cmd
-	var output bytes.Buffer
-	err := procfs.RunOnOwnThread(func() (err error) {
-		if err = enterContainer(q.Container, q.Init); err != nil {
-			return err
-		}
-		if command, err = newCommand(ctx, q); err != nil {
-			return err
-		}
-		command.Stdout, command.Stderr = &output, &output
-		return command.Start()
-	})
+	from, to, err := os.Pipe()
 	if err != nil {
 		return err
 	}
+	defer func() { _ = from.Close() }()
 
+	// The thread ends as soon as the command has started, so that it keeps no volume mounted.
+	var command *exec.Cmd
+	err = procfs.RunOnOwnThread(func() (err error) {
+		if err = enterContainer(q.Container, q.Init); err != nil {
+			return err
+		}
+		if command, err = newCommand(ctx, q, to); err != nil {
+			return err
+		}
+		return command.Start()
+	})
+	if _ = to.Close(); err != nil {
+		return err
+	}
+
+	var output []byte
+	var reading sync.WaitGroup
+	reading.Go(func() { output, _ = io.ReadAll(from) }) // at the deadline it has what has come
 	err = command.Wait()
+	_ = from.SetReadDeadline(time.Now().Add(time.Second)) // its children may hold the pipe open
+	reading.Wait()
+
 	if command.ProcessState == nil || !command.ProcessState.Exited() {
 		return err
 	}
-	*reply = Reply{output.Bytes(), command.ProcessState.ExitCode()}
+	*reply = Reply{output, command.ProcessState.ExitCode()}
 	return nil
 }
 
 // newCommand returns the command as runc would start it. The calling thread must be in the
 // container.
-func newCommand(ctx context.Context, q Request) (*exec.Cmd, error) {
+func newCommand(ctx context.Context, q Request, output *os.File) (*exec.Cmd, error) {
 	account, err := user.GetExecUserPath(q.User, &user.ExecUser{Home: "/"}, "/etc/passwd", "/etc/group")
 	if err != nil {
 		return nil, err
 	}
+	if err := output.Chown(account.Uid, account.Gid); err != nil { // so that it can open /dev/stdout
+		return nil, err
+	}
+
 	credential := &syscall.Credential{Uid: uint32(account.Uid), Gid: uint32(account.Gid)}
 	for _, group := range append(account.Sgids, account.Gid) {
 		credential.Groups = append(credential.Groups, uint32(group))
@@ -89,7 +104,7 @@ func newCommand(ctx context.Context, q Request) (*exec.Cmd, error) {
 	c.Env = append([]string{"HOME=" + account.Home}, q.Env...) // the last value of a name counts
 	c.SysProcAttr = &syscall.SysProcAttr{Credential: credential, Setsid: true}
 	c.Cancel = func() error { return syscall.Kill(-c.Process.Pid, syscall.SIGKILL) }
-	c.WaitDelay = time.Second // its children may hold the output open
+	c.Stdout, c.Stderr = output, output
 	return c, nil
 }
 
