@@ -117,7 +117,7 @@ func (p *planner) timeLimit(r round) time.Duration {
 		return p.loadTimeBeforeDeadline()
 	case r.UsesOvertime:
 		return min(p.timeLeftWithout(0)+p.usableOvertime(), p.loadTimeBeforeDeadline())
-	case r.Purpose == forComparison, r.isEpisode(): // a part of such a run shows little
+	case r.Purpose == forComparison, r.isIndivisible():
 		return p.timeLeftWithout(0)
 	}
 	return p.timeLeft()
@@ -181,8 +181,9 @@ func (h *Hunt) warnOfOverrun(first round) {
 	switch {
 	case h.Budget == 0, h.Deadline > 0:
 	case startup+load+settle > h.Budget:
-		h.Progressf("  the budget of %v may not hold: the first run is always finished, and may take %v "+
-			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load, settle)
+		h.Progressf("  the budget of %v may not hold: the first run with faults is always finished, "+
+			"and may take %v to start (--startup), %v under load and %v to settle (--settle)",
+			h.Budget, startup, load, settle)
 	case startup+settle > h.Budget/10:
 		h.Progressf("  when the budget ends, the store still gets %v to start (--startup) and %v to "+
 			"settle (--settle); --deadline sets a hard limit", startup, settle)

@@ -120,6 +120,9 @@ func (r round) isControl() bool { return r.Purpose == forControl }
 
 func (r round) isEpisode() bool { return r.Episode != "" }
 
+// isIndivisible reports whether a part of the round would show little. Such rounds are short.
+func (r round) isIndivisible() bool { return r.isEpisode() || r.Pattern == oneNodeDown }
+
 func (r round) isLongRun() bool {
 	return r.countsAsSeedRun() && r.Purpose != forSweep && !r.isEpisode()
 }

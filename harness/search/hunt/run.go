@@ -113,7 +113,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
 			"replays go on for at most %v (--overtime)", p.overtime))
 	}
-	if (p.endsWithBudget(r) || r.Limit == "") && !r.isEpisode() {
+	if (p.endsWithBudget(r) || r.Limit == "") && !r.isIndivisible() {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -37,7 +38,9 @@ type sweepStep struct {
 // shrinking.
 func (p *planner) nextSweepRound() (round, bool) {
 	for _, step := range p.sweepSteps() {
-		if !p.hasBegunStep(step.name) && p.mayStartSeed(0) {
+		// No episode may take the last time from a value of a setting.
+		fitsLikeEpisode := strings.HasPrefix(step.name, oneNodeDown) && p.hasTimeForEpisode()
+		if !p.hasBegunStep(step.name) && (p.mayStartSeed(0) || fitsLikeEpisode) {
 			r := step.plan()
 			r.About = step.name
 			return r, true

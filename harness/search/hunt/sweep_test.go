@@ -99,3 +99,16 @@ func TestHuntsFromOtherSeedsRunOtherEpisodes(t *testing.T) {
 		t.Errorf("got %q twice, want two orders", orders[0])
 	}
 }
+
+func TestNoEpisodeTakesTheTimeOfASetting(t *testing.T) {
+	for budget := time.Minute; budget < 3*time.Minute; budget += 5 * time.Second {
+		p := plannerWithEpisodes(engine.Test{}, persistentState{})
+		p.part.Plan.Budget, p.offer.Values = budget, map[string][]string{"copies": {"3", "2", "1"}}
+
+		rounds := p.passRoundsUntil(forever, 10*time.Second)
+		swept := filter(rounds, func(r round) bool { return r.Pattern == oneNodeDown })
+		if len(swept) < 3 && slices.ContainsFunc(rounds, round.isEpisode) {
+			t.Errorf("a budget of %v has an episode, but only %d of 3 values", budget, len(swept))
+		}
+	}
+}
