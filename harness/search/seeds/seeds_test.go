@@ -224,3 +224,17 @@ func TestWorkAnnouncesEachSeed(t *testing.T) {
 		t.Error("rubbish was taken for a job")
 	}
 }
+
+func TestOutputTellsWhyAWorkerEndedBeforeItsJob(t *testing.T) {
+	for output, want := range map[string]error{"": errDied, "hello": errProtocol} {
+		w, err := startWorker(exec.Command("echo", output))
+		if err != nil {
+			t.Fatal(err)
+		}
+		<-w.exited
+
+		if _, err := w.runJob(t.Context(), Job{Seed: 1}, time.Minute); !errors.Is(err, want) {
+			t.Errorf("output %q: got %v, want %v", output, err, want)
+		}
+	}
+}

@@ -32,7 +32,7 @@ type worker struct {
 	cmd         *exec.Cmd
 	jobs        io.WriteCloser
 	messages    chan workerMessage // closed when the worker has closed its output
-	protocolErr error              // why lines was closed; valid only afterwards
+	protocolErr error              // why messages was closed; valid only afterwards
 	stderr      *headBuffer
 	exited      chan struct{} // closed when the process has ended
 	wait        sync.WaitGroup
@@ -64,7 +64,7 @@ func startWorker(cmd *exec.Cmd) (*worker, error) {
 	return w, nil
 }
 
-// readMessages forwards the worker's messages to w.lines until its output ends.
+// readMessages forwards the worker's messages to w.messages until its output ends.
 func (w *worker) readMessages(out io.Reader) {
 	defer close(w.messages)
 	dec := json.NewDecoder(out)
@@ -84,9 +84,7 @@ func (w *worker) readMessages(out io.Reader) {
 // runJob sends a job to the worker, and waits for its report.
 func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Report, error) {
 	w.stderr.reset()
-	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
-		return nil, errors.Join(errDied, err)
-	}
+	_ = json.NewEncoder(w.jobs).Encode(j) // fails if the worker has ended, and then its output tells why
 
 	processDir := fmt.Sprint("/proc/", w.cmd.Process.Pid)
 	watch, allowed := startStopwatch(processDir), limit+workerStartTimeout
