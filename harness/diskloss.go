@@ -31,6 +31,10 @@ func (f Fault) DiskLoss() DiskLoss {
 	return NoDiskLoss
 }
 
+// IsLossTolerated reports whether the store claims to keep its guarantees after the fault's
+// [Fault.DiskLoss].
+func (f Fault) IsLossTolerated() bool { return f.SurvivesWipe || f.Disk != nil && f.Disk.Tolerated }
+
 // RewindsDisk reports whether the fault lets a node run on an earlier state of its disk, which may
 // be the empty one, without a sign of that on the disk.
 func (f Fault) RewindsDisk() bool { return f.Does(rewindsDisk) }

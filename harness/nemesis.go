@@ -40,6 +40,8 @@ type Fault struct {
 	Upgrade bool `json:"upgrade,omitempty"`
 	// the store keeps nothing on disk, so the nodes that the fault kills lose their data
 	Diskless bool `json:"diskless,omitempty"`
+	// with Diskless: the store claims to survive a restart without data
+	SurvivesWipe bool `json:"survives_wipe,omitempty"`
 	// power: the seed that chooses the unsynced data that survives, see [PowerTearer]; 0: none does
 	Tear uint32 `json:"tear,omitempty"`
 	// crash, stall: where a thread is held. After a run it is the point that was reached.
@@ -91,6 +93,8 @@ type Evidence struct {
 	Hit uint64 `json:"hit,omitempty"`
 	// why the fault could not be verified; empty if nothing went wrong
 	Problems []string `json:"problems,omitempty"`
+	// when an injection or a heal began that then failed, and may have left its nodes in any state
+	FailedAt time.Duration `json:"failed_at,omitempty"`
 	// one of the Problems is that the fault happened to have nothing to affect
 	Missed bool `json:"missed,omitempty"`
 	// for a fault with a Point: the one at which a thread was held, and see [PointStatus.Passed]

@@ -34,6 +34,10 @@ const (
 // reads. Any other second read of a key through a node begins the next round.
 const RepeatedRead = "again"
 
+// LateRead is the Action of a [GetLocal] that was sent after the time to settle. It cannot show that
+// a copy has converged in time.
+const LateRead = "late"
+
 // AskQuiescent is the Action of the settle phase when the harness polls a third-party store for
 // quiescence. Otherwise the store must converge by a deadline.
 const AskQuiescent = "ask-quiescent"

@@ -119,6 +119,11 @@ type Anomaly struct {
 	// of the first example of a kind: further violations of that kind, with only their Key, Element
 	// and Ops. They show what the violations share, and are not stored.
 	Further []Anomaly `json:"-"`
+	// of the first example of a kind that causes another, or is caused by one: a violation for each
+	// key that has this kind. They decide Duplicate, and are not stored.
+	ByKey []Anomaly `json:"-"`
+	// Its key also has a violation that causes this kind, although perhaps not among the examples.
+	Duplicate bool `json:"duplicate,omitempty"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle
 	Cycle []Dependency `json:"cycle,omitempty"`
 	// the store's own answers to Ops, in a line for each form

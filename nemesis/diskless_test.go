@@ -54,3 +54,11 @@ func TestOnlyByNameForStoreLeavesOutWhatDestroysAllCopies(t *testing.T) {
 		}
 	}
 }
+
+func TestKillRefusesTheOnlyNodeOfADisklessStore(t *testing.T) {
+	k := new(Kill)
+	k.SetTarget(disklessTarget{})
+	if alone, pair := k.Check(fake.New(1)), k.Check(fake.New(2)); alone == nil || pair != nil {
+		t.Errorf("got the errors %v for one node and %v for two, want only the first", alone, pair)
+	}
+}

@@ -112,6 +112,10 @@ func (k *Kill) Check(c harness.Cluster) error {
 	if slices.ContainsFunc(k.Names, isEviction) && !hasCapability[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
 	}
+	if k.diskless && len(c.Nodes()) == 1 {
+		return fmt.Errorf("nemesis %s: the store has no disk and a single node, so a kill destroys all its data",
+			KillKind)
+	}
 	if err := k.checkZones(KillKind, k.Names, c); err != nil {
 		return err
 	}

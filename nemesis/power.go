@@ -132,6 +132,10 @@ func (reg *faultRegistry) cutPower(ctx context.Context, e evidenceRecorder, c ha
 		}
 		e.Injected, done = e.now(), append(done, cuts[i])
 		e.recordPowerCutLosses(n, cuts[i])
+		if !cuts[i].SyncedKept {
+			errs[i] = fmt.Errorf("%s lost data that was synced, which no store has to survive", n)
+			e.addProblem("%v", errs[i])
+		}
 	}
 
 	if e.Injected > 0 {
@@ -191,10 +195,6 @@ func (e evidenceRecorder) recordPowerCutLosses(n harness.NodeID, cut harness.Pow
 	}
 
 	e.addProbe(phaseDuring, fmt.Sprintf("%s kept the synced canary", n), true, cut.SyncedKept)
-	if !cut.SyncedKept {
-		e.addProblem("%s lost data that was synced, which no store has to survive", n)
-	}
-
 	e.addProbe(phaseDuring, fmt.Sprintf("%s had %d bytes in %d files, and kept %d bytes in %d",
 		n, cut.BytesBefore, cut.FilesBefore, cut.BytesAfter, cut.FilesAfter), true, true)
 	if cut.UnsyncedBytes > 0 {

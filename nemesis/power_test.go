@@ -79,7 +79,8 @@ func TestMostPowerLossesTearWritesDifferentlyOnEachNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		plan := (&Power{Names: []string{"all"}}).Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Hour)
-		cluster := tearRecordingCluster{powerCutCluster{Cluster: c}, make(chan uint32, len(plan)*len(c.Nodes()))}
+		intact := powerCutCluster{Cluster: c, cut: harness.PowerCut{SyncedKept: true}}
+		cluster := tearRecordingCluster{intact, make(chan uint32, len(plan)*len(c.Nodes()))}
 		torn := 0
 		if plan[0].Tear != 0 {
 			t.Error("the first power loss may keep all unsynced data, so a missing sync could pass")

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/datadriven"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/event"
@@ -77,8 +78,9 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 	t.Helper()
 	others := []string{
 		datatype.Increment, datatype.Decrement, // actions
-		datatype.StaleSet,         // reported by datatype.FreshSet, which is not in the table
-		replica.EarlierValuesKept, // an invariant, whose violations are wrong answers
+		datatype.StaleSet,                             // reported by datatype.FreshSet, which is not in the table
+		replica.EarlierValuesKept,                     // an invariant, whose violations are wrong answers
+		causality.QuorumsName, replica.ReadRepairName, // checkers
 	}
 
 	files, err := filepath.Glob("*/*.go")

@@ -31,6 +31,7 @@ type Collector struct {
 	first map[string]anomalyExample // see [Collector.AddAt]
 
 	further map[string][]harness.Anomaly
+	byKey   map[string]map[string]harness.Anomaly // by kind and key, see [Collector.NoteKey]
 }
 
 type anomalyExample struct {
@@ -44,7 +45,7 @@ func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
 		best: make(map[string][]anomalyExample), first: make(map[string]anomalyExample),
-		further: make(map[string][]harness.Anomaly),
+		further: make(map[string][]harness.Anomaly), byKey: make(map[string]map[string]harness.Anomaly),
 	}
 }
 
@@ -74,6 +75,24 @@ func (c *Collector) AddAt(kind string, rank, line int, explain func() harness.An
 	best := append(c.best[kind], e)
 	slices.SortStableFunc(best, func(a, b anomalyExample) int { return cmp.Compare(a.rank, b.rank) })
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
+}
+
+// NoteKey notes that a key has a violation of a kind, for [harness.Anomaly.ByKey]. explain is called
+// once for each key. It is nil for a kind that no other causes.
+func (c *Collector) NoteKey(kind, key string, explain func() harness.Anomaly) {
+	if _, isNoted := c.byKey[kind][key]; isNoted || c.CountsOnly || !c.terms.isViolation(kind) {
+		return
+	}
+
+	var a harness.Anomaly
+	if explain != nil {
+		a = explain()
+	}
+	a.Kind, a.Key, a.Ops = kind, strings.Clone(key), slices.Compact(slices.Sorted(slices.Values(a.Ops)))
+	if c.byKey[kind] == nil {
+		c.byKey[kind] = make(map[string]harness.Anomaly)
+	}
+	c.byKey[kind][a.Key] = a
 }
 
 // WithCases returns the collector after noting how many cases could have violated the guarantee.
@@ -110,6 +129,9 @@ func (c *Collector) anomalies() []harness.Anomaly {
 			a := e.explain()
 			if i == 0 {
 				a.Further = c.further[kind]
+				a.ByKey = slices.SortedFunc(maps.Values(c.byKey[kind]), func(a, b harness.Anomaly) int {
+					return cmp.Compare(a.Key, b.Key)
+				})
 			}
 			a.Kind = kind
 			slices.Sort(a.Ops)

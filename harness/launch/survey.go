@@ -40,6 +40,7 @@ type Offer struct {
 	// DataNodes counts the nodes among which an episode chooses.
 	EpisodeWorkloads []string
 	DataNodes        int
+	DataNodeNames    []harness.NodeID
 
 	// Traits says how the workloads can be varied, by name.
 	Traits map[string]Traits
@@ -129,7 +130,8 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.TimeLimits.Notice
 	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
-	o.EpisodeWorkloads, o.DataNodes = info.ScriptWorkloads, len(episode.DataNodes(p.Nodes, p.Layout))
+	o.DataNodeNames = episode.DataNodes(p.Nodes, p.Layout)
+	o.EpisodeWorkloads, o.DataNodes = info.ScriptWorkloads, len(o.DataNodeNames)
 	o.Programs, o.Diskless = thirdparty.IsProgram(p.store.Protocol), p.store.Diskless
 	o.CanAlternateFaults, o.Events = info.Recovery == runner.Observed, p.store.Crashes.Events
 

@@ -25,6 +25,8 @@ type Traits struct {
 	HidesDataMoves bool
 	// Diskless is set if a node keeps its data only in memory, and so restarts without any.
 	Diskless bool
+	// SurvivesWipe is set if such a store claims to keep its guarantees after that restart.
+	SurvivesWipe bool
 }
 
 // A TraitReporter is a target whose traits are not all zero.

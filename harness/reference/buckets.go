@@ -3,6 +3,7 @@ package reference
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"cartwheel/harness"
 	"cartwheel/store"
@@ -18,10 +19,13 @@ const LastWriteWins = "lww/"
 // quorums. Workloads that use it leave all request options to the defaults of the bucket.
 const OwnerKeys = "owners/"
 
+// ownerKeysQuorum is how many owners those requests need.
+const ownerKeysQuorum = 2
+
 // bucketFlags returns the buckets of a cluster that the harness starts, in the syntax of the
 // --bucket flag.
 func bucketFlags(o harness.StoreOptions) []string {
-	all := []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
+	all := []string{"lww:last-write-wins", fmt.Sprintf("owners:r=%d,w=%[1]d,pr=%[1]d,pw=%[1]d,repair=blocking", ownerKeysQuorum)}
 	if o.Durability != "" {
 		all = []string{":durability=all", all[0] + ",durability=all", all[1] + ",durability=all"}
 	}

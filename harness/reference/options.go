@@ -28,9 +28,10 @@ type requestOptions struct {
 
 // applyTo returns w with these options applied.
 func (a requestOptions) applyTo(w harness.Workload) harness.Workload {
-	if a == (requestOptions{}) {
-		return w
+	if a.quorum == "strict" {
+		w = withQuorumsChecker(w)
 	}
+
 	w.Read.R = cmp.Or(a.r, w.Read.R)
 	w.Write.W = cmp.Or(a.w, w.Write.W)
 	w.Read.Repair = cmp.Or(a.repair, w.Read.Repair)
@@ -38,7 +39,13 @@ func (a requestOptions) applyTo(w harness.Workload) harness.Workload {
 	if a.quorum != "" {
 		w.Read.Strict, w.Write.Strict = a.quorum == "strict", a.quorum == "strict"
 	}
-	w.Invoke = w.Perform
+
+	if a != (requestOptions{}) {
+		w.Invoke = w.Perform
+	}
+	if w.RoundsGenerator != nil {
+		w.RoundsGenerator = episodeGenerator(w, a)
+	}
 	return w
 }
 

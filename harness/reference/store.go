@@ -50,8 +50,12 @@ func (Store) Info() engine.StoreInfo {
 func (Store) IsProgram(workload string) bool { return strings.Contains(workload, "/") }
 
 // WorkloadForStoredRun returns the workload that checks a stored run.
-func (Store) WorkloadForStoredRun(workload string, _ harness.Plan) (harness.Workload, error) {
-	return findWorkload(workload, append(namedWorkloads(), storedModelTests()))
+func (Store) WorkloadForStoredRun(workload string, p harness.Plan) (harness.Workload, error) {
+	w, err := findWorkload(workload, append(namedWorkloads(), storedModelTests()))
+	if p.Read.Strict {
+		w = withQuorumsChecker(w)
+	}
+	return w, err
 }
 
 // Connect returns the target of one run.

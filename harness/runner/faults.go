@@ -111,7 +111,9 @@ func (r *loadPhase) healAndAwaitNodes(
 	r.settleOutcome(&f, *evidence)
 	r.runAndRecordFaultAction(f, timeline.Heal, evidence, func() error {
 		defer r.rereads.trackFaultAction(f, timeline.Heal, r.now)()
+		began := r.now()
 		err := r.healFault(ctx, f, evidence, delay)
+		r.noteFailedAction(f, evidence, began, err)
 		stage.advanceTo(faultRecovering)
 		if err == nil && len(restarting) > 0 {
 			r.awaitRestartedNodes(ctx, f, evidence, restarting)
@@ -119,6 +121,7 @@ func (r *loadPhase) healAndAwaitNodes(
 		return err
 	})
 
+	r.recoveries.lastHeal.Store(int64(r.now()))
 	stage.advanceTo(faultOver)
 	r.reportHealAndResample(f, *evidence)
 }
@@ -127,6 +130,7 @@ func (r *loadPhase) healAndAwaitNodes(
 func (r *loadPhase) completeFault(f *harness.Fault) {
 	r.extendLinksToAddedNodes(f)
 	f.Diskless = r.killsDisklessNodes(*f)
+	f.SurvivesWipe = f.Diskless && optional.TraitsOf(r.opts.Target).SurvivesWipe
 }
 
 func (r *loadPhase) killsDisklessNodes(f harness.Fault) bool {
@@ -144,7 +148,9 @@ func (r *loadPhase) injectFault(
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
 		defer cancel()
-		return panics.Catch(func() (err error) {
+
+		began := r.now()
+		err := panics.Catch(func() (err error) {
 			*evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, *f, r.now)
 			if f.On != nil && len(evidence.Probes) > 0 {
 				noteTrigger(evidence, *f.On, triggeredBy, f.Start+delay)
@@ -154,11 +160,24 @@ func (r *loadPhase) injectFault(
 			}
 			return err
 		})
+		r.noteFailedAction(*f, evidence, began, err)
+		return err
 	})
 
 	if evidence.Reached != nil {
 		f.Point = evidence.Reached
 		r.reachedPoints.Store(f.ID, f.Point)
+	}
+}
+
+// noteFailedAction sets [harness.Evidence.FailedAt] after an error of an injection or a heal, unless
+// the error is the store's own: its process has ended, it has refused a request of its operator, or
+// it is all that can fail in a simulation.
+func (r *loadPhase) noteFailedAction(f harness.Fault, e *harness.Evidence, began time.Duration, err error) {
+	isOfStore := errors.Is(err, harness.ErrEnded) || f.Does(harness.ChangesMembers|harness.RunsTask) ||
+		harness.Simulated(r.recording.Plan.Backend)
+	if err != nil && !isOfStore && e.FailedAt == 0 {
+		e.FailedAt = began
 	}
 }
 

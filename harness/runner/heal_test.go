@@ -210,3 +210,32 @@ func TestSlowCreationOfNodesIsNoStall(t *testing.T) {
 		}
 	})
 }
+
+// unresumableCluster reports an error for each resume, although the node goes on.
+type unresumableCluster struct{ *fake.Cluster }
+
+func (c unresumableCluster) Resume(ctx context.Context, n harness.NodeID) error {
+	return errors.Join(c.Cluster.Resume(ctx, n), errors.New("the engine does not answer"))
+}
+
+func TestViolationAfterAFailedHealIsUnknown(t *testing.T) {
+	for _, want := range []harness.Verdict{harness.Invalid, harness.Unknown} {
+		synctest.Test(t, func(t *testing.T) {
+			fx := newFixture(storeBugs{forgets: true}, 1)
+			if want == harness.Unknown {
+				fx.options.Cluster = unresumableCluster{fx.cluster}
+				fx.options.Target = deadNodeStore{fx.store, fx.store, &unstartableCluster{Cluster: fx.cluster}}
+			}
+			fx.options.Time = 6 * time.Second
+			fx.options.Schedule = []harness.Fault{
+				{ID: "f1", Kind: "pause", Start: 2 * time.Second, Stop: 6 * time.Second, Nodes: fx.cluster.Nodes()[:1]},
+			}
+
+			res, _, err := fx.run(t)
+			isExcused := strings.Contains(joinReasons(res), "cartwheel has failed in fault f1")
+			if err != nil || res.Verdict != want || isExcused != (want == harness.Unknown) {
+				t.Errorf("got error %v and verdict %s, want %s: %s", err, res.Verdict, want, joinReasons(res))
+			}
+		})
+	}
+}

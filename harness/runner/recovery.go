@@ -28,6 +28,7 @@ type recoveryTracker struct {
 	underway    atomic.Int32 // faults that are active, or whose nodes are restarting
 	outage      atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [crashRestarter]
 	lastFailure atomic.Int64 // time of the last operation that did not succeed
+	lastHeal    atomic.Int64 // when the last fault was over
 
 	loadEndedAt atomic.Pointer[time.Duration] // see [loadPhase.endLoadEarly]
 

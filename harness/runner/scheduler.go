@@ -20,15 +20,16 @@ import (
 // one goroutine uses it.
 type scheduler struct {
 	*loadPhase
-	gen            harness.Generator
-	rand           *rand.Rand
-	usedKeys       keySet
-	threads        []clientThread
-	results        chan workerResult
-	lastInvocation time.Duration // when the last operation began
-	lastGenerated  time.Duration // the same, without rereads
-	workers        sync.WaitGroup
-	err            error // the first error, which ends the load
+	gen              harness.Generator
+	rand             *rand.Rand
+	usedKeys         keySet
+	threads          []clientThread
+	results          chan workerResult
+	lastInvocation   time.Duration // when the last operation began
+	lastGenerated    time.Duration // the same, without rereads
+	undisturbedKeyAt time.Duration // see [scheduler.noteNewKey]
+	workers          sync.WaitGroup
+	err              error // the first error, which ends the load
 
 	round *requestRound // nil unless the run is an episode
 
@@ -142,6 +143,7 @@ func (s *scheduler) loadEnd() time.Duration {
 	if end, cut := s.recoveries.loadEndAfterSkippedFaults(); cut {
 		planned = min(planned, end)
 	}
+	planned = max(planned, s.undisturbedLoadEnd())
 
 	switch ended := s.recoveries.loadEndedAt.Load(); {
 	case s.recoveries.shouldEndLoad(), ended != nil && s.pendingFaults.Load() == 0:
@@ -248,7 +250,9 @@ func (s *scheduler) beginOp(op harness.Op) {
 	for _, key := range keys {
 		s.usedKeys.add(key)
 	}
-	s.keyCount.Store(int64(s.usedKeys.len()))
+	if count := int64(s.usedKeys.len()); s.keyCount.Swap(count) < count {
+		s.noteNewKey()
+	}
 
 	if len(keys) > 0 {
 		s.mu.Lock()

@@ -32,6 +32,10 @@ func (s damageSpec) options() docker.Damage {
 	return d
 }
 
+func (s damageSpec) survivesWipe() bool {
+	return slices.Contains(s.options().Survives, harness.DiskWipe)
+}
+
 // checkDamage validates the field damage.
 func (f *targetFile) checkDamage(all *fieldProblems) {
 	for i, pattern := range f.Damage.Files {
@@ -53,5 +57,7 @@ func (f *targetFile) checkDamage(all *fieldProblems) {
 	for i, name := range f.Damage.Survives {
 		all.require(slices.Contains(survivable, legacy.DiskFault(name)), fmt.Sprintf("damage.survives[%d]", i),
 			"%q: want %s or %s", name, harness.DiskRollback, harness.DiskWipe)
+		all.require(!f.isDiskless() || legacy.DiskFault(name) != harness.DiskRollback,
+			fmt.Sprintf("damage.survives[%d]", i), `a store with "data: none" has no disk to roll back`)
 	}
 }

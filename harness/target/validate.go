@@ -104,7 +104,7 @@ func (f *targetFile) checkContainer(all *fieldProblems) {
 		"%d: want the clients' TCP port, 1 to 65535", f.Port)
 	all.require(f.Data == "" || f.isDiskless() || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
 		"%q: want the absolute path of a directory in the container, or none", f.Data)
-	all.require(!f.isDiskless() || len(f.Damage.Files)+len(f.Damage.Survives)+f.Damage.Nodes == 0, "damage",
+	all.require(!f.isDiskless() || len(f.Damage.Files)+f.Damage.Nodes == 0, "damage",
 		`a store with "data: none" has no files to damage`)
 	for name, role := range f.Roles {
 		all.require(!f.isDiskless() || !strings.HasPrefix(role.Data, "/"), "data",

@@ -58,6 +58,9 @@ func Assess(
 			excuseIdleCheckers(a.Findings)
 			excuseExcessDiskLoss(a.Findings, outcome, p)
 		}
+		excuseLossOfAllCopies(a.Result)
+		excuseEffectsOfFailedFaults(a.Result, h)
+		markDuplicates(a.Findings)
 		a.explainFindings(a.Findings, h)
 		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)
 		a.Findings = withOtherKeyFirst(a.Findings)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/label"
@@ -39,6 +40,10 @@ func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 		if c.Outcome == harness.ClaimHeld && c.Checked == 0 {
 			all[i].Outcome = harness.ClaimNotChecked
 			all[i].Detail = "nothing in the run could have violated it: raise --time"
+		}
+		// An episode ends with its faults, before a key can be written that they have not disturbed.
+		if c.Name == finalstate.UndisturbedConvergence && res.Plan.Episode != "" {
+			all[i].Unexercised = all[i].Outcome == harness.ClaimNotChecked
 		}
 	}
 	return all

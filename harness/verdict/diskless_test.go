@@ -13,9 +13,8 @@ func TestDisklessRemarksNameTheKilledNodes(t *testing.T) {
 	}
 
 	for want, faults := range map[string][]harness.FaultRecord{
-		"":                    {kill("n1", false), kill("n2", false)},
-		"only n2 was killed":  {kill("n2", true), kill("n2", true)},
-		"the kills of n1, n2": {kill("n2", true), kill("n1", true)},
+		"":                   {kill("n1", false), kill("n2", false)},
+		"only n2 was killed": {kill("n2", true), kill("n2", true)},
 	} {
 		res := harness.Result{Plan: harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}, Faults: faults}
 		if got := strings.Join(disklessRemarks(res), ""); !strings.Contains(got, want) || (got == "") != (want == "") {

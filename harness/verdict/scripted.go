@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"fmt"
 	"slices"
 
 	"cartwheel/harness"
@@ -22,20 +21,6 @@ func excuseIdleCheckers(findings []harness.Finding) {
 		if f.Verdict == harness.Unknown && (f.Doubt == doubt.NothingToCheck || f.Doubt == doubt.TooFewOperations) {
 			f.Verdict, f.Doubt, f.Unchecked, f.Summary = harness.Valid, "", true, notInScript
 			findings[i] = f
-		}
-	}
-}
-
-// excuseExcessDiskLoss makes the failures of a run unknown if its script has destroyed more disks
-// than the store claims to survive. The checkers of the reference store know which writes those
-// disks held.
-func excuseExcessDiskLoss(findings []harness.Finding, o script.Outcome, p harness.Plan) {
-	for i, f := range findings {
-		if o.ExcessDiskLoss != "" && f.Verdict == harness.Invalid && (p.ThirdParty() || f.Checker == script.Function) {
-			findings[i] = harness.Finding{
-				Checker: f.Checker, Properties: f.Properties, Verdict: harness.Unknown, Doubt: doubt.ScriptMistake,
-				Summary: fmt.Sprintf("%s, so this proves nothing: %s", o.ExcessDiskLoss, label.DescribeViolation(f)),
-			}
 		}
 	}
 }

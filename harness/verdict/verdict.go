@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
@@ -171,6 +172,9 @@ func validRunReasons(res harness.Result) []string {
 	reasons := []string{why}
 	if len(named) > 0 {
 		reasons = append(reasons, "held: "+strings.Join(named, ", "))
+	}
+	if excused := claim.DescribeExemptions(res.Claims); excused != "" {
+		reasons = append(reasons, "excused: "+excused)
 	}
 	if len(unchecked) > 0 {
 		reasons = append(reasons, "not checked: "+JoinFirstNames(unchecked))

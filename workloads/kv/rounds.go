@@ -52,11 +52,28 @@ type visit struct {
 // RoundsGenerator returns a [harness.Workload.RoundsGenerator] of puts and gets. It also has deletes
 // and scans, if the terms list these functions.
 func RoundsGenerator(t harness.Terms) func(harness.Setup) harness.Generator {
+	return VariedRoundsGenerator(t, func(*rand.Rand) KeyOptions { return KeyOptions{} })
+}
+
+// KeyOptions are those of all requests for one key.
+type KeyOptions struct {
+	Prefix    string           // of its name
+	Request   *harness.Request // nil: the options of the run
+	InSession bool             // each get must show at least what the last one has
+}
+
+// VariedRoundsGenerator is [RoundsGenerator] with options that are drawn for each key.
+func VariedRoundsGenerator(t harness.Terms, draw func(*rand.Rand) KeyOptions) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		g := roundsGenerator{
 			terms: t, nodes: len(s.Nodes), planned: planVisits(s),
 			keys: make([]visitedKey, episodeKeys), underway: map[int]visitProgress{},
 		}
+		r := rand.New(rand.NewPCG(s.Seed, 1))
+		for range episodeKeys {
+			g.options = append(g.options, draw(r))
+		}
+
 		if t.Has(harness.Scan) {
 			return generator.Stagger(s.Rate, s.Seed, newScanGenerator(g, episodeKeyStem, episodeScanOneIn))
 		}
@@ -114,6 +131,7 @@ type roundsGenerator struct {
 	nodes    int
 	planned  []visit // that have not begun
 	keys     []visitedKey
+	options  []KeyOptions          // by key
 	underway map[int]visitProgress // by thread
 	values   int                   // written so far
 
@@ -205,12 +223,15 @@ func (g roundsGenerator) freeProcessAt(c harness.GenContext, node int) (process 
 func (g roundsGenerator) beginRequest(
 	c harness.GenContext, process int, v visit, function string,
 ) (harness.Draw, harness.Generator) {
-	op := harness.Op{Process: process, F: function, Key: listableKeyName(episodeKeyStem, v.key)}
+	o := g.options[v.key]
+	op := harness.Op{
+		Process: process, F: function, Key: o.Prefix + listableKeyName(episodeKeyStem, v.key), Request: o.Request,
+	}
 	if function == harness.Put {
 		g.values++
 		op.Value = "v" + strconv.Itoa(g.values)
 	}
-	if function != harness.Get && v.kind != blindPut {
+	if function == harness.Get && o.InSession || function != harness.Get && v.kind != blindPut {
 		op.Context = g.keys[v.key].token
 	}
 

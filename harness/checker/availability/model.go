@@ -236,16 +236,25 @@ func (m *availabilityModel) isMisrouted(r calls.Call) bool {
 // context.
 func (m *availabilityModel) isStoreAccountable(r calls.Call, at *timeline.Reach) bool {
 	if len(r.Inv.Context) == 0 {
-		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
+		return m.knowsReach(r)
 	}
 	issued, known := m.issuedContexts[keyContext{r.Inv.Key, string(r.Inv.Context)}]
 	switch {
 	case !known:
 		return false
 	case r.Inv.IsWrite():
-		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
+		return m.knowsReach(r)
 	}
 	return m.mustSatisfySession(r, issued, at)
+}
+
+// knowsReach reports whether the coordinator of a request had time to detect the last change. A node
+// that resumes from a pause needs none, because its peers were never away. But they may still believe
+// that it is down, so it must coordinate the request itself.
+func (m *availabilityModel) knowsReach(r calls.Call) bool {
+	coordinates := !r.Inv.IsWrite() || slices.Contains(m.owners[r.Inv.Key], r.Inv.Node)
+	return m.timeline.Stable(r.Inv.Time, r.Done.Time) ||
+		coordinates && m.timeline.FollowsOnlyOwnPause(r.Inv.Node, r.Inv.Time, r.Done.Time)
 }
 
 // mustSatisfySession reports whether the nodes that a session's read can reach must have all that
@@ -324,10 +333,15 @@ func (m *availabilityModel) explainUnserved(r calls.Call, at *timeline.Reach) ha
 			strings.Join(in, ", "), story.Nodes(at.ReachableFrom(r.Inv.Node)))
 	}
 
+	since := ", and nothing had changed for some seconds"
+	if !m.timeline.Stable(r.Inv.Time, r.Done.Time) && m.knowsReach(r) {
+		since = ", and nothing had changed during the node's own pause"
+	}
+
 	out := anomalyOf(r,
 		fmt.Sprintf("%s of key %s was called at %s and ended at %s: %s.", story.Subject(*r.Inv), r.Inv.Key,
 			story.Time(r.Inv.Time), formatEndTime(r.Done.Time), cmp.Or(r.Done.Error, string(r.Done.Kind))),
-		why+", and nothing had changed for some seconds: it had to be served.",
+		why+since+": it had to be served.",
 	)
 	if s := story.Replies(r.Done.Meta); s != "" {
 		out.Story = append(out.Story, "The store reported: "+s+".")

@@ -54,6 +54,7 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 		n := findStale(k, x.Terms, func(s staleRead) {
 			final := k.Answers[s.answer].Replica
 			if !final || !staleAtEnd { // final reads are repeated, so they count once for each key
+				c.NoteKey(Stale, k.Name, nil)
 				c.Add(Stale, len(s.missing), func() harness.Anomaly { return explainStale(k, x, s) })
 			}
 			if final {

@@ -88,6 +88,7 @@ func checkSiblingOrigins(k *index.Key, c *finding.Collector, a *index.Answer, do
 		switch {
 		case s == index.Ambiguous:
 		case s == index.None:
+			c.NoteKey(Phantom, k.Name, nil)
 			// The first is the best example, because repair may have spread it to the later ones.
 			c.Add(Phantom, int(a.Done), func() harness.Anomaly {
 				return explainInvalidSibling(
@@ -100,6 +101,7 @@ func checkSiblingOrigins(k *index.Key, c *finding.Collector, a *index.Answer, do
 				)
 			})
 		case slices.Contains(seen[:n], s) && !mayBeAppliedTwice(&k.Writes[s], doubles):
+			c.NoteKey(DuplicateSibling, k.Name, nil)
 			c.Add(DuplicateSibling, 1, func() harness.Anomaly {
 				return explainInvalidSibling(k, a, n, s, "An answer shows %s twice.")
 			})
@@ -177,6 +179,7 @@ func checkSupersededSiblings(k *index.Key, c *finding.Collector, a *index.Answer
 				a.MayHaveReturned(&k.Writes[s]) {
 				continue
 			}
+			c.NoteKey(FalseSibling, k.Name, nil)
 			c.Add(FalseSibling, len(seen), func() harness.Anomaly { return explainFalseSibling(k, a, s, t) })
 		}
 	}
@@ -257,16 +260,13 @@ func checkEqualContextSiblings(k *index.Key, c *finding.Collector, first map[int
 		return
 	}
 
-	c.Add(UnequalSiblings, 0, func() harness.Anomaly {
+	explain := func() harness.Anomaly {
 		return harness.Anomaly{
-			Key: k.Name,
-			Ops: []int{k.Lines[b.Inv].Index, k.Lines[b.Done].Index, k.Lines[a.Inv].Index, k.Lines[a.Done].Index},
-			Story: []string{
-				fmt.Sprintf(
-					"Two answers about key %s carry the same context, but show different siblings.",
-					k.Name,
-				),
-			},
+			Key:   k.Name,
+			Ops:   []int{k.Lines[b.Inv].Index, k.Lines[b.Done].Index, k.Lines[a.Inv].Index, k.Lines[a.Done].Index},
+			Story: []string{"Two answers about key " + k.Name + " carry the same context, but show different siblings."},
 		}
-	})
+	}
+	c.NoteKey(UnequalSiblings, k.Name, explain)
+	c.Add(UnequalSiblings, 0, explain)
 }

@@ -48,9 +48,9 @@ func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 			most = max(most, n)
 			mostOfKey = max(mostOfKey, n)
 			if shown, bound := siblingCountAndBound(k, a, x.Terms.MayApplyTwice); shown > bound {
-				c.Add(TooManySiblings, shown, func() harness.Anomaly {
-					return explainTooManySiblings(k, a, shown, bound)
-				})
+				explain := func() harness.Anomaly { return explainTooManySiblings(k, a, shown, bound) }
+				c.NoteKey(TooManySiblings, k.Name, explain)
+				c.Add(TooManySiblings, shown, explain)
 			}
 		}
 

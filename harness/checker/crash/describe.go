@@ -110,7 +110,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 		addSentence("The last line of its log was %q.", plaintext.Truncate(e.Text[len(e.Text)-1], 160))
 	}
 	if e.Type == Exit || e.Type == ChildExit || e.Signature.Kind != "" && e.Signature.Functions == nil {
-		addSentence("The log has no stack trace for this failure, so its name matches every such crash.")
+		addSentence("Cartwheel has recognised no stack trace of this failure, so its name matches every such crash.")
 	}
 	if e.Type == Exit {
 		addSentence("Note: if it exits by design, name the line that announces this with --crash-exit.")

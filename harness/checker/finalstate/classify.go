@@ -30,6 +30,8 @@ type Adapter[R, W any] interface {
 	// LateWritesExplain reports whether a single copy could have given these answers in this order,
 	// if indeterminate writes took effect between them.
 	LateWritesExplain(reads []R) bool
+	// IsWritten reports whether any write of the key may have taken effect.
+	IsWritten() bool
 	// HasPartialWrite reports whether a write that may still decide the key's value [MayBePartial].
 	HasPartialWrite() bool
 	// IsPartial reports that of a missing write.

@@ -38,6 +38,8 @@ type ConvergenceCheck[R, W any] struct {
 	converged, changing, unread, partlyRead    int
 	answeredByAll, answeredBySeveral, unsteady int
 	exempt, unconvergedUndisturbed             int
+	// compared counts the keys that could have diverged: they were written, and read more than once.
+	compared int
 
 	lateConvergence       []time.Duration // when the keys converged that had not in their first round
 	readNodes, staleNodes map[harness.NodeID]bool
@@ -68,6 +70,9 @@ func (c *ConvergenceCheck[R, W]) Add(k Key[R, W]) (kind string) {
 	}
 	if len(k.Reads) > 1 {
 		c.answeredBySeveral++
+		if k.adapter.IsWritten() {
+			c.compared++
+		}
 	}
 
 	switch {
@@ -112,16 +117,16 @@ func (c *ConvergenceCheck[R, W]) addStale(k Key[R, W]) {
 func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.Finding {
 	keys := story.Count(c.keys, "key", "keys")
 	figures := map[string]float64{"keys": float64(c.keys), "copies": float64(c.reads)}
-	c.found.WithCases(c.answeredBySeveral)
+	c.found.WithCases(c.compared)
 	if !c.throughNodes {
 		return c.found.Finding(story.Count(c.reads, "final copy", "final copies")+" of "+keys, c.doubts(), figures)
 	}
 
-	if c.keys == 0 && c.exempt > 0 {
-		const why = "a fault or an error may have affected every key: also run with --nemesis none"
+	if c.compared == 0 && c.exempt > 0 && c.found.Total() == 0 {
+		const why = "a fault or an error may have affected every written key: also run with --nemesis none"
 		return harness.Finding{
 			Verdict: harness.Valid, Unchecked: true, Summary: why, Figures: figures,
-			Claims: []harness.ClaimResult{claim.NotExercised(UndisturbedConvergence, why)},
+			Claims: []harness.ClaimResult{claim.NotChecked(UndisturbedConvergence, why)},
 		}
 	}
 	if c.NeverRepairs {
@@ -152,6 +157,8 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = c.describeViolations(keys)
+	case f.Unchecked && c.answeredBySeveral > 0:
+		f.Summary = "no key was written"
 	case f.Unchecked:
 		f.Summary = SingleNodeReason
 		f.Claims = []harness.ClaimResult{claim.NotExercised(ClaimName(!c.NeverRepairs), SingleNodeReason)}

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/optional"
@@ -231,6 +232,9 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 		"copies": float64(c.successfulReads), "compared": float64(c.comparedReadPairs), "writes": float64(counted),
 	})
 	f.Anomalies, f.Unchecked = c.examplesOfAllWorkloads(), c.nonEmptyReads == 0
+	if c.undecided.changedLate > 0 {
+		f = doubt.IfUnknown(f, doubt.StillConverging)
+	}
 	if c.hasUserClaims() {
 		f.Claims = c.claims()
 	}

@@ -55,10 +55,6 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 
 	failure := story.With("get-local failed: ", c.firstReadError)
-	// After the faults that mayLoseCopies looks for, even a correct store's copies may prove
-	// nothing, so an unchecked claim counts as not exercised. These faults do not excuse a
-	// get-local that never showed a value.
-	intact := c.nonEmptyReads == 0 || !c.mayLoseCopies()
 
 	// A run with too few nodes can violate a claim, but cannot confirm it.
 	needsNodes := func(least int) {
@@ -68,7 +64,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		}
 	}
 	if claimed.N > 0 {
-		add(c.replicaCountCases, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
+		add(c.replicaCountCases, true, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
 			c.underReplicationDoubts(c.replication)...)
 		needsNodes(claimed.N)
 	}
@@ -79,7 +75,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 			claim.NotExercised(c.writeQuorumCases.Name,
 				"hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
-		add(c.writeQuorumCases, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
+		add(c.writeQuorumCases, true, cmp.Or(failure, "leave more time between faults, or lower --rate"),
 			c.unsampledWorkloadDoubts()...)
 		needsNodes(claimed.W)
 	}
@@ -89,7 +85,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	case claimed.Zones > 0 && zones < 2:
 		all = append(all, claim.NotExercised(c.spread.Name, "it needs two zones: pass --zones"))
 	case claimed.Zones > 0:
-		add(c.spread, intact, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
+		add(c.spread, true, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
 		if name := zoneSpreadClaimName(claimed.Zones); name != c.spread.Name {
 			all = append(all, claim.NotExercised(name, "the nodes are in fewer zones: pass --zones"))
 		}
@@ -99,11 +95,11 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	case claimed.WPerZone > 0 && zones == 0:
 		all = append(all, claim.NotExercised(c.writtenInZones.Name, NoZonesReason))
 	case claimed.WPerZone > 0:
-		add(c.writtenInZones, intact, failure, c.unsampledWorkloadDoubts()...)
+		add(c.writtenInZones, true, failure, c.unsampledWorkloadDoubts()...)
 	}
 
 	if claimed.Converges {
-		add(c.convergenceCases, intact, failure, c.convergenceDoubts()...)
+		add(c.convergenceCases, true, cmp.Or(failure, "raise --settle"), c.convergenceDoubts()...)
 		needsNodes(2)
 	}
 	if c.claimsReplication() && c.nonEmptyReads > 0 {
@@ -176,13 +172,6 @@ func (s *copySamples) unsampledWorkloadDoubts() (doubts []string) {
 		}
 	}
 	return doubts
-}
-
-// mayLoseCopies reports whether a fault of the run changed members, set a clock or damaged a disk.
-func (s *copySamples) mayLoseCopies() bool {
-	return slices.ContainsFunc(s.faults, func(p *faultPeriod) bool {
-		return p.Does(harness.ChangesMembers|harness.SkewsClocks) || p.DiskLoss() != harness.NoDiskLoss
-	})
 }
 
 // explainNoCopies says why no read of a local copy has shown a value.

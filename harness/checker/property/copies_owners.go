@@ -134,8 +134,8 @@ func largestEqualGroup(copies []*operation) (most int) {
 
 // undecidedKeyCounts counts the keys whose copies neither confirm nor refute convergence.
 type undecidedKeyCounts struct {
-	late, spare, unread int
-	readError           string // of the first unread key
+	late, changedLate, spare, unread int
+	readError                        string // of the first unread key
 }
 
 func (u *undecidedKeyCounts) addUnread(failed *operation) {
@@ -172,6 +172,11 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	claimed, reported := c.terms.Replication.Converges, false
 	switch {
 	case p.anomalyKind == "" && len(k.ops) == 0: // nothing was written that could differ
+	case p.anomalyKind == "" && k.hasChangedLate(p.copies):
+		c.undecided.changedLate++
+		c.convergenceCases.Exempt("that converged only after the time to settle")
+	case p.anomalyKind == "" && slices.ContainsFunc(p.copies, isLateRead):
+		c.convergenceCases.Exempt("that were read only after the time to settle")
 	case p.anomalyKind == "" && p.exemptionReason == "" && p.failedRead == nil:
 		c.convergenceCases.Pass()
 	case p.anomalyKind == "":
@@ -202,11 +207,27 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	}
 }
 
+func isLateRead(read *operation) bool { return read.inv.Action == harness.LateRead }
+
+// hasChangedLate reports whether one of the last copies still had another value after the time to
+// settle.
+func (k *sampledKey) hasChangedLate(copies []*operation) bool {
+	return slices.ContainsFunc(copies, func(last *operation) bool {
+		return slices.ContainsFunc(k.copies[last.inv.Node], func(read *operation) bool {
+			return isLateRead(read) && !showSameValue(read, last)
+		})
+	})
+}
+
 // convergenceDoubts returns the reasons why the claim of convergence could not be decided.
 func (c *replicasCheck) convergenceDoubts() (doubts []string) {
 	if late := c.undecided.late; late > 0 {
 		doubts = append(doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
 			"finished", story.Count(late, "key", "keys")))
+	}
+	if late := c.undecided.changedLate; late > 0 {
+		doubts = append(doubts, fmt.Sprintf("the copies of %s converged only after the time to settle had passed: "+
+			"raise --settle if the store may take longer", story.Count(late, "key", "keys")))
 	}
 	if spare := c.undecided.spare; spare > 0 {
 		doubts = append(doubts, spareCopyDoubt(spare))

@@ -30,6 +30,7 @@ type describedStore struct {
 	design   replicaDesign
 	workload string
 	repair   string // the true value of the field
+	fault    string // its kind, if that is not a pause
 
 	breaks string // the claim that its defect breaks; empty for a correct store
 	// needs is a line without which no read shows the defect.
@@ -40,8 +41,13 @@ type describedStore struct {
 }
 
 const (
-	repairCommand = "admin repair"
-	ownCopies     = "replication: {n: 3}"
+	repairCommand    = "admin repair"
+	ownCopies        = "replication: {n: 3}"
+	oneNodeAway      = "availability: away=1\nnotice: 500ms"
+	localQuorum      = "local-quorum: true\nzones: [a, b, c]"
+	atomicConditions = "atomic-conditions: true"
+	mergesFields     = "merges-fields: true"
+	survivesRestart  = "promises: quorum\ndata: none\ndamage: {survives: [wipe]}"
 )
 
 func describedStores() []describedStore {
@@ -57,6 +63,12 @@ func describedStores() []describedStore {
 	sendsNothing := func(d *replicaDesign) { d.sendsNothing = true }
 	lastArrivalWins := func(d *replicaDesign) { d.lastArrivalWins, d.delay = true, s/2 }
 
+	slowCopies := func(repairTime time.Duration) func(*replicaDesign) {
+		return func(d *replicaDesign) {
+			d.reads, d.refusesNothing, d.copySlowdown, d.repairTime = overlappingQuorums, true, s/4, repairTime
+		}
+	}
+
 	return []describedStore{
 		{name: "hints", design: own(hintedHandoff, nil), repair: "automatic"},
 		{name: "read repair", design: own(readRepair, nil), repair: "automatic"},
@@ -69,6 +81,12 @@ func describedStores() []describedStore {
 		{name: "no repair", design: own(noRepair, nil), repair: "never"},
 		{name: "no repair of registers", design: own(noRepair, nil), workload: "register", repair: "never"},
 		{name: "no repair of carts", design: own(noRepair, nil), workload: "cart", repair: "never"},
+		{name: "no repair after a kill", design: own(noRepair, nil), workload: "register", repair: "never", fault: "kill"},
+		{name: "no repair of sets after a kill", design: own(noRepair, nil), workload: "set", repair: "never", fault: "kill"},
+		{name: "quorums after a kill", design: own(operatorRepair, quorums), repair: repairCommand, fault: "kill"},
+		{name: "slow copies", design: own(antiEntropy, slowCopies(s)), repair: "automatic"},
+		{name: "conditions", design: own(hintedHandoff, nil), workload: "cas-register", repair: "automatic"},
+		{name: "fields", design: own(hintedHandoff, nil), workload: "fields", repair: "automatic"},
 
 		{
 			name: "sends nothing", design: own(noRepair, sendsNothing), repair: "never",
@@ -81,6 +99,41 @@ func describedStores() []describedStore {
 		{
 			name: "the last arrival wins", design: own(noRepair, lastArrivalWins), workload: "register", repair: "never",
 			breaks: finalstate.UndisturbedConvergence,
+		},
+		{
+			name: "sends nothing, and a kill disturbs every key", design: own(noRepair, sendsNothing), workload: "register",
+			repair: "never", fault: "kill", breaks: finalstate.UndisturbedConvergence,
+		},
+		{
+			name: "catches up while its copies are read", design: own(antiEntropy, slowCopies(20*s)), repair: "automatic",
+			breaks: "convergence without reads", needs: convergingCopies, isUndecided: true,
+		},
+		{
+			name: "serves before it has its data", repair: repairCommand, fault: "kill",
+			design: own(operatorRepair, func(d *replicaDesign) { d.reads, d.servesEmpty = overlappingQuorums, true }),
+			breaks: "no stale reads", needs: survivesRestart,
+		},
+		{
+			name: "needs every node", repair: "automatic", breaks: "availability", needs: oneNodeAway,
+			design: own(hintedHandoff, func(d *replicaDesign) { d.refusesInOutage, d.outageStart = true, 2*s }),
+		},
+		{
+			name: "needs every node under a short fault", repair: "automatic", breaks: "availability", needs: oneNodeAway,
+			design: own(hintedHandoff, func(d *replicaDesign) { d.refusesInOutage = true }), isUndecided: true,
+		},
+		{
+			name: "misses writes of its own zone", design: own(hintedHandoff, nil), workload: "register",
+			repair: "automatic", breaks: "no stale reads within a zone", needs: localQuorum,
+		},
+		{
+			name: "checks conditions on its own copy", workload: "cas-register", repair: "automatic",
+			design: own(hintedHandoff, func(d *replicaDesign) { d.checksOwnCopy, d.delay = true, s/10 }),
+			breaks: "atomic conditional writes", needs: atomicConditions,
+		},
+		{
+			name: "keeps whole rows", workload: "fields", repair: "automatic",
+			design: own(hintedHandoff, func(d *replicaDesign) { d.keepsWholeRows = true }),
+			breaks: "merging by field", needs: mergesFields,
 		},
 		{name: "loses its hints", design: own(noRepair, nil), repair: "automatic", breaks: "convergence"},
 		{name: "the repair skips keys", design: own(skippingRepair, nil), repair: repairCommand, breaks: "convergence"},
@@ -110,13 +163,13 @@ var trueLines = map[string]func(describedStore) []string{
 	"repair": always(), // every description has this line
 	"promises": func(d describedStore) []string {
 		if d.design.reads == overlappingQuorums {
-			return []string{"promises: quorum"}
+			return []string{"promises: quorum", survivesRestart}
 		}
 		return nil
 	},
 	"replication": func(d describedStore) []string {
-		if d.design.repair == hintedHandoff {
-			return []string{ownCopies, "replication: {n: 3, converges: true}"}
+		if d.design.repair == hintedHandoff || d.design.repair == antiEntropy {
+			return []string{ownCopies, convergingCopies}
 		}
 		return []string{ownCopies}
 	},
@@ -131,8 +184,20 @@ var trueLines = map[string]func(describedStore) []string{
 	"settle":           always(), // every description has this line
 	"quiescent":        always("quiescent: admin idle"),
 
-	// These stores do not have the following properties. Other tests have stores with them.
-	"availability": always(), "atomic-conditions": always(), "local-quorum": always(), "merges-fields": always(),
+	"merges-fields":     always(mergesFields),
+	"atomic-conditions": always(atomicConditions),
+	"availability": func(d describedStore) []string {
+		if d.design.reads == ownReplica || d.design.refusesNothing {
+			return []string{oneNodeAway}
+		}
+		return nil
+	},
+	"local-quorum": func(d describedStore) []string {
+		if d.design.reads == overlappingQuorums || d.needs == localQuorum {
+			return []string{localQuorum}
+		}
+		return nil
+	},
 }
 
 func always(lines ...string) func(describedStore) []string {
@@ -180,8 +245,11 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 	}
 
 	data, terms := storeFor(workload, model)
-	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan}
-	if !d.lacksGetLocal {
+	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.CAS, harness.Add}
+	if workload == "fields" {
+		terms.Can = append(terms.Can, harness.GetFields, harness.PutFields)
+	}
+	if d.hasGetLocal() {
 		terms.Can = append(terms.Can, harness.GetLocal)
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -191,7 +259,8 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 		}
 		described.Protocol = thirdparty.NewDriverProtocol(terms.Abilities, store.open)
 
-		test := engine.Test{Workload: workload, Nemesis: "pause", Seed: 1, Rate: 30, Concurrency: 6, Time: 8 * s}
+		fault := cmp.Or(d.fault, "pause")
+		test := engine.Test{Workload: workload, Nemesis: fault, Seed: 1, Rate: 30, Concurrency: 6, Time: 8 * s}
 		prepared, err := engine.PrepareRun(t.Context(), described.Store, test, engine.Env{})
 		if err != nil {
 			t.Fatal(err)
@@ -201,7 +270,7 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 		o := prepared.Options
 		o.Cluster, o.Target, o.Planned = fake.New(replicaCount), described.Store.Connect(prepared.Session), nil
 		o.Schedule = []harness.Fault{{
-			ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
+			ID: "f1", Kind: fault, Name: "one", Nodes: []harness.NodeID{"n1"},
 			Start: d.design.outageStart, Stop: d.design.outageEnd,
 		}}
 		if res, err = runner.Run(t.Context(), o); err != nil {
@@ -210,6 +279,8 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 	})
 	return res
 }
+
+func (d describedStore) hasGetLocal() bool { return !d.lacksGetLocal && d.workload != "fields" }
 
 // descriptions returns the further lines with which the store is tested. The first is empty.
 // With -short there is only one.
@@ -222,7 +293,7 @@ func (d describedStore) descriptions() []string {
 
 	return slices.DeleteFunc(lines, func(line string) bool {
 		needsGetLocal := strings.HasPrefix(line, "replication") || strings.HasPrefix(line, "durable")
-		return needsGetLocal && d.lacksGetLocal || line != d.needs && (d.needs != "" || testing.Short())
+		return needsGetLocal && !d.hasGetLocal() || line != d.needs && (d.needs != "" || testing.Short())
 	})
 }
 
@@ -230,7 +301,12 @@ func TestNoTrueLineHidesADefectOrBlamesACorrectStore_Slow(t *testing.T) {
 	for _, d := range describedStores() {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
-			for _, line := range d.descriptions() {
+			lines := d.descriptions()
+			if len(lines) == 0 {
+				t.Errorf("trueLines lacks %q", d.needs)
+			}
+
+			for _, line := range lines {
 				res := d.run(t, line)
 				want := harness.Invalid
 				if d.breaks == "" {
@@ -254,7 +330,7 @@ func TestNoTrueLineHidesADefectOrBlamesACorrectStore_Slow(t *testing.T) {
 // The advice may lead to a valid run only if the store's sole defect is that it does not repair.
 func TestAdviceAboutRepairHidesNoOtherDefect(t *testing.T) {
 	for _, d := range describedStores() {
-		if d.breaks == "" || d.repair == repairCommand {
+		if d.breaks == "" || d.repair == repairCommand || d.needs != "" {
 			continue
 		}
 

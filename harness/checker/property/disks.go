@@ -18,7 +18,7 @@ import (
 // unknown.
 func diskLossesOf(h []harness.Op) faultSpans {
 	return faultSpansOf(h, func(f harness.Fault) bool {
-		return f.DiskLoss() != harness.NoDiskLoss && (f.Disk == nil || !f.Disk.Tolerated)
+		return f.DiskLoss() != harness.NoDiskLoss && !f.IsLossTolerated()
 	})
 }
 
@@ -72,16 +72,14 @@ func (c diskLossExemptingChecker) CheckBatches(ctx context.Context, h *batch.His
 	if skipped == 0 {
 		return f
 	}
-	f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " after the loss of a disk"
+	f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " " + afterDiskLoss
 	if f.Verdict == harness.Valid {
-		result := reads.Result("leave out the faults that lose or damage disks")
-		result.Unexercised = result.Outcome == harness.ClaimNotChecked
-		f.Claims = []harness.ClaimResult{result}
+		f.Claims = []harness.ClaimResult{reads.Result("leave out the faults that lose data, or raise --gap-time")}
 	}
 	return f
 }
 
-const afterDiskLoss = "after the loss of a disk"
+const afterDiskLoss = "after a node had lost its data"
 
 // hideReadsAfterDiskLoss returns a copy of a history in which the reads that a lost disk may
 // explain have failed. It counts these reads as exempt, and the other reads that must show a write

@@ -226,7 +226,7 @@ func (c *expiryCheck) run(keys iter.Seq[*keyHistory]) harness.Finding {
 		story.Count(c.shown, "value", "values"), c.readAfterExpiry)
 	if c.reappeared == 0 && c.vanished >= vanishedMin {
 		for i := range c.vanished {
-			c.addAnomaly(ExpiredEarly, 0, c.vanishedExamples[min(i, finding.ExamplesMax-1)])
+			c.addAnomaly(ExpiredEarly, "", 0, c.vanishedExamples[min(i, finding.ExamplesMax-1)])
 		}
 	} else if c.vanished > 0 {
 		checked += fmt.Sprintf("; %d were gone early, which only --promises quorum can tell from "+
@@ -259,7 +259,7 @@ func (c *expiryCheck) run(keys iter.Seq[*keyHistory]) harness.Finding {
 }
 
 // addAnomaly counts an anomaly, and the violation of its claim.
-func (c *expiryCheck) addAnomaly(kind string, rank int, explain func() harness.Anomaly) {
+func (c *expiryCheck) addAnomaly(kind, key string, rank int, explain func() harness.Anomaly) {
 	if explainEarly := explain; kind == ExpiredEarly && c.vanishedAreLost {
 		kind, explain = replica.LostWrite, func() harness.Anomaly {
 			a := explainEarly()
@@ -268,6 +268,7 @@ func (c *expiryCheck) addAnomaly(kind string, rank int, explain func() harness.A
 		}
 	}
 
+	c.found.NoteKey(kind, key, nil)
 	c.found.Add(kind, rank, explain)
 	switch {
 	case kind == OutlivedTTL, kind == OldValueAfterExpiry:
@@ -288,9 +289,7 @@ func (c *expiryCheck) claims() []harness.ClaimResult {
 	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
 	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result("")}
-	converged := c.convergenceCases.Result("")
-	converged.Unexercised = !c.repairs && converged.Outcome == harness.ClaimNotChecked
-	all = append(all, converged)
+	all = append(all, c.convergenceCases.Result(advice))
 	if forbidsStaleReads(c.model) {
 		all = append(all, c.staleReadCases.Result(advice))
 	}
@@ -424,7 +423,7 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 			gone = r
 		case c.hasExpired(w, r.period()):
 			c.readAfterExpiry++
-			c.addAnomaly(OutlivedTTL, len(k.acked), func() harness.Anomaly {
+			c.addAnomaly(OutlivedTTL, k.name, len(k.acked), func() harness.Anomaly {
 				a := c.explain(k, w, r)
 				if gone != nil {
 					a.Ops = append(a.Ops, lineIndices(gone)...)
@@ -489,7 +488,7 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 
 		switch {
 		case forbidsStaleReads(c.model) && !c.losses.overlaps(w.inv.Time, r.end), isFinal && !c.converging:
-			c.addAnomaly(kind, len(k.acked), explain)
+			c.addAnomaly(kind, k.name, len(k.acked), explain)
 			return true
 		case isFinal:
 			c.unconvergedKeys++
@@ -593,8 +592,7 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	}
 
 	switch {
-	case !r.MustConverge(c.repairs):
-		c.convergenceCases.Exempt("that a fault or an error may have affected")
+	case !r.MustConverge(c.repairs), !r.Differ && !k.isWritten(): // the claim is not about such keys
 	case !r.AllAnswered():
 		c.convergenceCases.Exempt(finalReadsUnconverged)
 	case !r.Differ:
@@ -604,7 +602,7 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	case c.converging, r.Class == finalstate.Changing:
 		c.unconvergedKeys++
 	default:
-		c.addAnomaly(finalstate.DivergentKind, len(k.ops), func() harness.Anomaly {
+		c.addAnomaly(finalstate.DivergentKind, k.name, len(k.ops), func() harness.Anomaly {
 			return k.explainDivergence(r)
 		})
 	}

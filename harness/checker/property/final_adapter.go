@@ -72,6 +72,12 @@ func (f FinalState) writesMissingFrom(k *keyHistory, read *operation) []*operati
 	return nil
 }
 
+func (k realTimeAdapter) IsWritten() bool { return k.isWritten() }
+
+func (k *keyHistory) isWritten() bool {
+	return slices.ContainsFunc(k.ops, func(w *operation) bool { return w.isWrite() && w.outcome != harness.Fail })
+}
+
 // HasPartialWrite counts all writes under last-write-wins, where an earlier one may still win.
 func (k realTimeAdapter) HasPartialWrite() bool {
 	return k.hasPartialWrite(k.typ == Register && !k.rule.AnyWinner, k.rule.RecoveryTime)

@@ -488,13 +488,24 @@ func (c *listingCheck) contradictingOps(
 	return wrong
 }
 
-// report records one anomaly for a listing that the operations in wrong contradict. The first of
-// these operations decides the kind. report does nothing if wrong is empty.
+// report counts one anomaly of each kind for a listing that the operations in wrong contradict.
 func (c *listingCheck) report(l *listing, wrong []*operation) {
-	if len(wrong) == 0 {
-		return
+	var counted []string
+	for i := range wrong {
+		kind, explain := c.anomalyOf(l, wrong[i:])
+		c.found.NoteKey(kind, wrong[i].inv.Key, explain)
+		if !slices.Contains(counted, kind) {
+			counted = append(counted, kind)
+			c.found.Add(kind, len(l.lines), explain)
+		}
+		if kind == TruncatedListing { // it covers the remaining keys
+			break
+		}
 	}
+}
 
+// anomalyOf returns the anomaly of the first of the operations that contradict a listing.
+func (c *listingCheck) anomalyOf(l *listing, wrong []*operation) (kind string, explain func() harness.Anomaly) {
 	o, name := wrong[0], wrong[0].inv.Key
 	cause := o
 	if !o.isWrite() {
@@ -512,7 +523,7 @@ func (c *listingCheck) report(l *listing, wrong []*operation) {
 		what = fmt.Sprintf("ended before key %s and %d more", name, len(wrong)-1)
 	}
 
-	c.found.Add(kind, len(l.lines), func() harness.Anomaly {
+	return kind, func() harness.Anomaly {
 		a := l.explain(name, what, o)
 		proof := fmt.Sprintf("A get showed %s on every node at the end (op %d). If listings need "+
 			"longer to converge, raise --settle.", story.Siblings(o.done.Siblings), o.inv.Index)
@@ -522,7 +533,7 @@ func (c *listingCheck) report(l *listing, wrong []*operation) {
 		a.Story = slices.Insert(a.Story, 1, proof)
 		addFaultsBetween(&a, c.faults, o.inv.Time, l.last.Time)
 		return a
-	})
+	}
 }
 
 func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {

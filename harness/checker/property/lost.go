@@ -43,6 +43,7 @@ func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, e
 	if skew != "" {
 		l.skewed, rank = l.skewed+1, 0
 	}
+	l.NoteKey(kind, k.name, nil)
 	l.Add(kind, rank, func() harness.Anomaly {
 		a := explain()
 		if skew != "" {

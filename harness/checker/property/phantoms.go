@@ -87,6 +87,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 			if kind == p.unwritten { // repair may have spread the first such value to the later reads
 				rank = r.done.Index
 			}
+			found.NoteKey(kind, k.name, nil)
 			found.AddAt(kind, rank, r.done.Index, func() harness.Anomaly {
 				a := harness.Anomaly{Key: k.name, Element: value, Ops: lineIndices(r), Story: []string{
 					fmt.Sprintf("%s of key %s showed %s at %s, %s.",

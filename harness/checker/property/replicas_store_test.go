@@ -76,6 +76,11 @@ type replicaDesign struct {
 	cannotReadMissed  bool          // the last node cannot read the keys whose writes it has missed
 	refusesNothing    bool          // with overlappingQuorums, the last node forwards its writes
 	appliesWritesLate bool          // a refused write reaches its only replica after the first repair
+	copySlowdown      time.Duration // what the read of a local copy takes
+	refusesInOutage   bool          // no node serves during the outage
+	servesEmpty       bool          // after the outage, the first node serves for a second without its data
+	checksOwnCopy     bool          // a node evaluates the condition of a write on its own copy
+	keepsWholeRows    bool          // the write of a field undoes the last write of another
 }
 
 // A replicatedStore has the data types of a [fakeStore] on three replicas. The last one misses the
@@ -122,10 +127,20 @@ func (r *replicatedStore) open(_ context.Context, h thirdparty.Hello) (harness.C
 
 func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
 	time.Sleep(time.Millisecond + r.slowdown) // virtual time, so that final reads overlap repairs
+	if op.F == harness.GetLocal && r.now() > r.outageEnd {
+		time.Sleep(r.copySlowdown)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
 	switch {
+	case r.refusesInOutage && r.outageStart <= r.now() && r.now() < r.outageEnd:
+		return reading, harness.NotDone(errors.New("a peer does not answer"))
+	case r.servesEmpty && n == "n1" && op.F == harness.Get && r.outageEnd <= r.now() && r.now() < r.outageEnd+time.Second:
+	case op.Fields != nil:
+		reading = r.doFields(n, op)
+	case op.F == harness.CAS && !r.meetsCondition(n, op):
+		return reading, harness.ErrOtherValue
 	case op.Page != nil && r.listsNothing:
 		reading.Listing = new(harness.Listing)
 	case op.Page != nil:
@@ -163,6 +178,39 @@ func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.R
 		return harness.Reading{}, errors.New("connection reset")
 	}
 	return reading, nil
+}
+
+func (r *replicatedStore) meetsCondition(n harness.NodeID, cas harness.Op) bool {
+	state := r.stateOn(cas.Key, 0, 1, 2)
+	if r.checksOwnCopy {
+		state = r.stateOn(cas.Key, slices.Index(replicaNames, n))
+	}
+	return len(state.Siblings) > 0 && state.Siblings[0].Value == cas.Element
+}
+
+// doFields keeps each field of a row as a key of its own.
+func (r *replicatedStore) doFields(n harness.NodeID, op harness.Op) harness.Reading {
+	row := op.Key + fieldMark
+	for name, value := range op.Fields.Values {
+		other := row + map[string]string{"c": "d", "d": "c"}[name]
+		if log := r.logs[other]; r.keepsWholeRows && len(log) > 0 && log[len(log)-1].wasMissed {
+			r.logs[other] = log[:len(log)-1]
+		}
+
+		if value == nil {
+			r.write(n, harness.Op{F: harness.Delete, Key: row + name})
+		} else {
+			r.write(n, harness.Op{F: harness.Put, Key: row + name, Value: *value})
+		}
+	}
+
+	got := harness.Reading{Fields: map[string]string{}}
+	for _, name := range op.Fields.Names {
+		for _, s := range r.stateOn(row+name, slices.Index(replicaNames, n)).Siblings {
+			got.Fields[name] = s.Value
+		}
+	}
+	return got
 }
 
 func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {

@@ -48,9 +48,8 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 
 		all.Summary, all.Unchecked = strings.Join(summaries, "; "), len(unchecked) > 0
 		if all.Unchecked && (all.Checked > 0 || exempt) { // a zone may rightly be read-only
-			all.Claims = []harness.ClaimResult{
-				claim.NotExercised(string(NoStaleReadsInZone), strings.Join(unchecked, "; ")),
-			}
+			all.Claims = []harness.ClaimResult{claim.NotChecked(string(NoStaleReadsInZone), strings.Join(unchecked, "; "))}
+			all.Claims[0].Unexercised = !exempt
 		}
 		return all
 	})

@@ -30,6 +30,10 @@ func repairs(x *index.Index) bool {
 	return !x.Terms.NeverRepairs && (x.Terms.Forbids == nil || x.Terms.Forbids(finalstate.DivergentKind))
 }
 
+func (k causalAdapter) IsWritten() bool {
+	return slices.ContainsFunc(k.Writes, func(w index.Write) bool { return w.Effective() })
+}
+
 // HasPartialWrite counts all writes, because a sibling may stay behind whatever was written later.
 func (k causalAdapter) HasPartialWrite() bool {
 	for i := range k.Writes {

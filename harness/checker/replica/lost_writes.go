@@ -95,6 +95,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			if k.Writes[l.Write].In(older) {
 				rank = 1 // prefer the loss of its successor as the example
 			}
+			c.NoteKey(kind, k.Name, nil)
 			c.Add(kind, rank, func() harness.Anomaly { return ExplainLoss(k, x, l) })
 		}
 	}

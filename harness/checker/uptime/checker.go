@@ -233,6 +233,8 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 		result = harness.ClaimResult{Name: claimName, Outcome: harness.ClaimViolated, Detail: f.Summary}
 	case len(unexplained) > 0:
 		result = claim.NotChecked(claimName, unexplained[0])
+	case len(warnings) > 0 && brief > 0 && brief == clean: // no fault has passed without an outage
+		result = claim.NotChecked(claimName, warnings[0])
 	case len(warnings) > 0:
 		result = claim.NotExercised(claimName, warnings[0])
 	case result.Outcome == harness.ClaimHeld:

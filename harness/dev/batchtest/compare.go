@@ -113,7 +113,7 @@ var ignoreBatchDependent = cmp.Options{
 	cmpopts.IgnoreFields(harness.Result{}, "Plan", "Reasons"),
 	cmpopts.IgnoreFields(harness.ClaimResult{}, "Detail"),
 	cmpopts.IgnoreFields(harness.Doubt{}, "Text"),
-	cmpopts.IgnoreFields(harness.Anomaly{}, "Further"),
+	cmpopts.IgnoreFields(harness.Anomaly{}, "Further", "ByKey"),
 	cmpopts.IgnoreSliceElements(func(doubt string) bool { return strings.HasPrefix(doubt, "not checked: ") }),
 	cmpopts.AcyclicTransformer("withoutExamples", func(f harness.Finding) harness.Finding {
 		if strings.HasSuffix(f.Checker, "causal") && f.Verdict == harness.Valid {

@@ -13,8 +13,9 @@ type Kind struct {
 	// Name is a countable noun. "(s)" marks where its plural differs; "(y|ies)" gives both endings.
 	Name string
 
-	// Causes lists the kinds that can cause this one. If a run has both an effect and its cause, the
-	// effect is taken to be the same violation as another checker sees it.
+	// Causes lists the kinds that can cause this one. If a key has both an effect and its cause, the
+	// effect is taken to be the same violation as another checker sees it. The checkers of both must
+	// call [cartwheel/harness/finding.Collector.NoteKey].
 	Causes []string
 	// EarlierIDs lists the less exact kinds under which earlier releases reported this one.
 	EarlierIDs []string

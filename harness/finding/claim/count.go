@@ -1,11 +1,7 @@
 package claim
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
@@ -33,7 +29,7 @@ func (c *CaseCounter) Violate() {
 }
 
 // Exempt counts a case that could not have violated the claim. The reason follows a number, as in
-// "12 after the loss of a disk", and must be the same text for all cases that it applies to.
+// "12 that may have expired", and must be the same text for all cases that it applies to.
 func (c *CaseCounter) Exempt(reason string) {
 	if c.exempt == nil {
 		c.exempt = make(map[string]int)
@@ -46,10 +42,7 @@ func (c *CaseCounter) Exempt(reason string) {
 // check.
 func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}
-	total := c.checked
-	for _, n := range c.exempt {
-		total += n
-	}
+	total := c.total()
 
 	checked := story.Count(c.checked, c.Singular, c.Plural)
 	exempt := story.With("; exempt: ", formatExemptions(c.exempt))
@@ -71,14 +64,13 @@ func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	return r
 }
 
-// formatExemptions lists exemptions, the most frequent first.
-func formatExemptions(exempt map[string]int) string {
-	list := slices.Sorted(maps.Keys(exempt))
-	slices.SortStableFunc(list, func(a, b string) int { return cmp.Compare(exempt[b], exempt[a]) })
-	for i, reason := range list {
-		list[i] = fmt.Sprint(exempt[reason], " ", reason)
+// total returns the number of cases, with the exempt ones.
+func (c *CaseCounter) total() int {
+	total := c.checked
+	for _, n := range c.exempt {
+		total += n
 	}
-	return strings.Join(list, ", ")
+	return total
 }
 
 // NotChecked returns the result of a claim that the run should have checked, but did not. why gives

@@ -38,6 +38,7 @@ const (
 	FaultNotInjected harness.DoubtKind = "fault-not-injected"
 	FaultBypassed    harness.DoubtKind = "fault-bypassed"
 	UnreadReplicas   harness.DoubtKind = "unread-replicas"
+	AllCopiesLost    harness.DoubtKind = "all-copies-lost"
 
 	NotStarted       harness.DoubtKind = "not-started"
 	NotServing       harness.DoubtKind = "not-serving"
@@ -139,6 +140,12 @@ var kinds = map[harness.DoubtKind]kindInfo{
 		cause: "No final read shows some writes, but they may be on [replicas that no read has " +
 			"asked](../reference/CHECKS.md#stores-without-repair).",
 		advice: `give the client get-local, name a command in the field "repair", or test without faults`,
+	},
+	AllCopiesLost: {
+		class: Setup,
+		cause: "The store [has no disk](YOUR-STORE.md#stores-without-a-disk), and the run has killed so many " +
+			"nodes that data may rightly be lost.",
+		advice: "kill only one node, and keep each key on at least two",
 	},
 
 	NotStarted: {

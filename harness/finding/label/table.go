@@ -34,6 +34,8 @@ var CheckerNames = map[string]string{
 	"mvr":               "multi-value register semantics",
 	"progress":          "liveness of background work",
 	"quorum":            "quorum consistency",
+	"quorums":           "the quorums and sessions of requests",
+	"read-repair":       "read repair",
 	"recency":           "read recency",
 	"register":          "linearizability",
 	"sanity":            "read validity",

@@ -52,6 +52,18 @@ func (t *Timeline) Unchanged(from, to, sinceFault time.Duration) bool {
 	})
 }
 
+// FollowsOnlyOwnPause reports whether the last fault before the interval has paused the node, and
+// nothing else has changed since before that pause. The node has then missed no change.
+func (t *Timeline) FollowsOnlyOwnPause(n harness.NodeID, from, to time.Duration) bool {
+	for i, v := range slices.Backward(t.Windows) {
+		if v.Fault.Does(harness.FreezesNodes) && slices.Contains(v.Fault.Nodes, n) && v.Healed <= from {
+			others := Timeline{Windows: slices.Delete(slices.Clone(t.Windows), i, i+1)}
+			return !v.HealFailed && others.Stable(v.Begun, to)
+		}
+	}
+	return false
+}
+
 // FaultFree reports whether no fault overlaps the interval.
 func (t *Timeline) FaultFree(from, to time.Duration) bool {
 	return !slices.ContainsFunc(t.Windows, func(v Window) bool { return v.Begun <= to && from < v.To })

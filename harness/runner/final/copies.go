@@ -30,11 +30,7 @@ func (f *keyReader) awaitCopiesConverged(
 	}
 
 	equal := map[string]property.EqualCopies{}
-	round := func(ctx context.Context, keys []string) ([]string, error) {
-		for n, errs := range f.readCopies(ctx, keys) {
-			f.node(n).errors = errs
-		}
-
+	compare := func(ctx context.Context, keys []string) ([]string, error) {
 		h, err := f.historyOfKeys(keys)
 		if err != nil {
 			return nil, err
@@ -42,6 +38,28 @@ func (f *keyReader) awaitCopiesConverged(
 		copies := property.CompareFinalCopies(ctx, w.Terms, h)
 		maps.Copy(equal, copies.Equal)
 		return selectKeys(keys, func(key string) bool { return copies.Unconverged[key] }), h.Err()
+	}
+
+	round := func(ctx context.Context, keys []string) ([]string, error) {
+		// Slow reads can stretch a round far beyond the time to settle. So the keys that have
+		// differed so far are read again when that time is over, and only then the rest.
+		read, failed := f.readCopies(ctx, keys, w.Terms.Replication.Converges && !f.isPastSettleTime())
+		if read < len(keys) {
+			differing, err := compare(ctx, keys[:read])
+			if err != nil {
+				return nil, err
+			}
+			_, failed = f.readCopies(ctx, slices.Concat(differing, keys[read:]), false)
+		}
+
+		for n, errs := range failed {
+			f.node(n).errors = errs
+		}
+		return compare(ctx, keys)
+	}
+
+	if w.Terms.Replication.Converges { // the keys that are read in time must stand for all
+		keys = sampleKeys(f.opts.Stream("copies"), keys, len(keys))
 	}
 
 	switch claimed := w.Terms.Replication; {
@@ -55,7 +73,7 @@ func (f *keyReader) awaitCopiesConverged(
 		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)
 	}
 
-	f.readCopies(ctx, keys)
+	f.readCopies(ctx, keys, false)
 	return 0, false, nil
 }
 
@@ -65,16 +83,19 @@ const fullOwnerCheckKeys = 32
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
 // first call, two nodes name the owners of each key, so that their answers can be compared. All
 // nodes name the owners for the first keys, and for the keys that are read again before the
-// final reads. readCopies returns each node's errors, see [keyReader.readCopiesOf].
-func (f *keyReader) readCopies(ctx context.Context, keys []string) (failed map[harness.NodeID][]string) {
+// final reads. With untilSettled it stops when the time to settle is over. It returns how many of the
+// keys it has read on all nodes, and each node's errors, see [keyReader.readCopiesOf].
+func (f *keyReader) readCopies(
+	ctx context.Context, keys []string, untilSettled bool,
+) (read int, failed map[harness.NodeID][]string) {
 	nodes := f.Members()
-	last := make([][]string, len(nodes))
+	last, counts := make([][]string, len(nodes)), make([]int, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
 		namesOwners := func(key int) bool {
 			return f.rounds == 0 && (f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2)
 		}
-		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
+		reading.Go(func() { counts[i], last[i] = f.readCopiesOf(ctx, n, keys, untilSettled, namesOwners) })
 	}
 
 	reading.Wait()
@@ -85,15 +106,15 @@ func (f *keyReader) readCopies(ctx context.Context, keys []string) (failed map[h
 	}
 
 	f.awaitPossiblyHungNodes(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
-	return failed
+	return slices.Min(append(counts, len(keys))), failed
 }
 
-// readCopiesOf reads the copies of one node until too many reads have failed. It returns the
-// errors that count towards that limit: the latest consecutive errors of a node that reads no other
-// key either, and all timeouts after the time to settle.
+// readCopiesOf reads the copies of one node until too many reads have failed. It returns how
+// many keys it has dealt with, and the errors that count towards that limit: the latest consecutive
+// errors of a node that reads no other key either, and all timeouts after the time to settle.
 func (f *keyReader) readCopiesOf(
-	ctx context.Context, n harness.NodeID, keys []string, namesOwners func(key int) bool,
-) (errs []string) {
+	ctx context.Context, n harness.NodeID, keys []string, untilSettled bool, namesOwners func(key int) bool,
+) (count int, errs []string) {
 	readCopy, done := f.OpenCopyReader(ctx, n)
 	defer done()
 
@@ -105,6 +126,12 @@ func (f *keyReader) readCopiesOf(
 	readableKey := ""
 	for i, key := range keys {
 		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
+		if f.isPastSettleTime() && untilSettled {
+			return i, errs
+		} else if f.isPastSettleTime() && f.rounds == 0 {
+			op.Action = harness.LateRead
+		}
+
 		if err := f.skipReason(n, key, errs); err != nil {
 			op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, n
 			f.appendLine(harness.Complete(f.appendLine(op), err))
@@ -124,5 +151,5 @@ func (f *keyReader) readCopiesOf(
 		}
 		f.slowDownIfThrottled(ctx, read)
 	}
-	return errs
+	return len(keys), errs
 }

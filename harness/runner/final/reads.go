@@ -199,9 +199,9 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 	f.rounds++
 	switch {
 	case f.rounds > 1 && f.opts.Workload.LocalReads:
-		f.readCopies(ctx, keys)
+		f.readCopies(ctx, keys, false)
 	case f.rounds == 2 && f.copyRounds > 0 && len(keys) < len(f.load.Keys): // to explain what is wrong
-		f.readCopies(ctx, keys[:min(len(keys), diagnosticCopyKeysMax)])
+		f.readCopies(ctx, keys[:min(len(keys), diagnosticCopyKeysMax)], false)
 	}
 
 	answers := make(map[string][]string) // of the keys that all nodes have answered

@@ -24,9 +24,10 @@ func (p *planner) runsOnlyEpisodes() bool { return p.userChoices.Episode != "" }
 
 // episodeKinds returns the kinds of fault that the possible episodes have.
 func (p *planner) episodeKinds() (kinds []string) {
+	possible := p.possibleEpisodes()
 	for _, f := range p.offer.Faults {
 		hasKind := func(e episode.Episode) bool { return engine.ListsFaultKind(e.Nemesis(), f.Kind) }
-		if slices.ContainsFunc(p.possibleEpisodes(), hasKind) {
+		if slices.ContainsFunc(possible, hasKind) {
 			kinds = append(kinds, f.Kind)
 		}
 	}

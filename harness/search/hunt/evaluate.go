@@ -122,7 +122,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 		f.Limits = []string{r.Limit}
 	}
 	if a.Verdict != harness.Unknown || a.Thin { // a run without a verdict has only cost time
-		f.Tried = append(f.Tried, longPartitionRows(a)...)
+		f.Tried = slices.Concat(f.Tried, longPartitionRows(a), killedNodeRows(a.Result))
 		if r.Purpose == forLead {
 			f.Record.Followed = []string{r.About}
 		}

@@ -241,6 +241,9 @@ func (h *Hunt) recordAndPrintOffer(p *result.Plan) {
 	for _, pt := range planned.possibleLongPartitions(faults) {
 		p.Offered = append(p.Offered, result.SituationRowName(pt.name))
 	}
+	for _, n := range planned.nodesToKillInTurn() {
+		p.Offered = append(p.Offered, result.SituationRowName(killSituation(n)))
+	}
 	for _, form := range planned.sweptDataForms() {
 		p.Offered = append(p.Offered, result.SituationRowName(form))
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -32,15 +31,16 @@ const (
 type sweepStep struct {
 	name string // becomes round.About
 	plan func() round
+	// isIndivisible is set if it may use the last of the budget, as an episode may. Otherwise episodes
+	// could take that time from a node or from a value of a setting.
+	isIndivisible bool
 }
 
 // nextSweepRound is the source of the sweep. It may use the time that other sources leave for
 // shrinking.
 func (p *planner) nextSweepRound() (round, bool) {
 	for _, step := range p.sweepSteps() {
-		// No episode may take the last time from a value of a setting.
-		fitsLikeEpisode := strings.HasPrefix(step.name, oneNodeDown) && p.hasTimeForEpisode()
-		if !p.hasBegunStep(step.name) && (p.mayStartSeed(0) || fitsLikeEpisode) {
+		if !p.hasBegunStep(step.name) && (p.mayStartSeed(0) || step.isIndivisible && p.hasTimeForEpisode()) {
 			r := step.plan()
 			r.About = step.name
 			return r, true
@@ -60,7 +60,7 @@ func (p *planner) hasBegunStep(name string) bool {
 // come first, while the nodes have had none.
 func (p *planner) sweepSteps() (steps []sweepStep) {
 	for _, form := range p.sweptDataForms() {
-		steps = append(steps, sweepStep{form, func() round { return p.dataFormRound(form) }})
+		steps = append(steps, sweepStep{name: form, plan: func() round { return p.dataFormRound(form) }})
 	}
 
 	offered, covered := expandFaultChoices(p.offer.Faults), p.episodeKinds()
@@ -68,13 +68,16 @@ func (p *planner) sweepSteps() (steps []sweepStep) {
 		covered = append(covered, f.kind)
 		for turn := range p.settingTurns() {
 			name := fmt.Sprint(oneNodeDown, " ", turn+1)
-			steps = append(steps, sweepStep{name, func() round { return p.nodeDownRound(f, turn) }})
+			steps = append(steps, sweepStep{name, func() round { return p.nodeDownRound(f, turn) }, true})
 		}
+	}
+	for _, n := range p.nodesToKillInTurn() {
+		steps = append(steps, sweepStep{killSituation(n), func() round { return p.killRound(n) }, true})
 	}
 
 	if f, ok := p.faultOnAllNodes(offered); ok && p.offer.StartsNodes {
 		covered = append(covered, f.kind)
-		steps = append(steps, sweepStep{restartOfAllPattern.name, func() round {
+		steps = append(steps, sweepStep{name: restartOfAllPattern.name, plan: func() round {
 			return p.drawRound(forSweep, faultSelection{restartOfAllPattern, []namedFault{f}}, nil)
 		}})
 	}
@@ -89,7 +92,7 @@ func (p *planner) sweepSteps() (steps []sweepStep) {
 	changes := filter(others, func(f namedFault) bool { return f.hasEffect(harness.ChangesMembers) })
 	for _, s := range []faultSelection{{everyKindPattern, others}, {movingDataPattern, changes}} {
 		if len(p.supportedPatterns([]*faultPattern{s.faultPattern}, s.faults)) > 0 {
-			steps = append(steps, sweepStep{s.name, func() round {
+			steps = append(steps, sweepStep{name: s.name, plan: func() round {
 				return p.drawRound(forSweep, p.selectFaults(s.faultPattern, s.faults, p.loadTimeLeft(0)), offered)
 			}})
 		}
@@ -185,6 +188,34 @@ func (p *planner) nodeDownRound(f namedFault, turn int) round {
 		setDefault(&r.Rate, sweepRate)
 	}
 	return r
+}
+
+// nodesToKillInTurn returns the nodes that each need a round of their own, because a run kills only
+// one node of a store without a disk.
+func (p *planner) nodesToKillInTurn() []harness.NodeID {
+	if !p.offer.Diskless || p.runsOnlyEpisodes() || !slices.Contains(expandFaultChoices(p.offer.Faults), killOne) {
+		return nil
+	}
+	return p.offer.DataNodeNames
+}
+
+// killRound returns a round that kills a certain node of the usual cluster.
+func (p *planner) killRound(n harness.NodeID) round {
+	r := p.nodeDownRound(namedFault{nemesis.KillKind, string(n)}, 0)
+	r.Nodes = p.userChoices.Nodes
+	return r
+}
+
+func killSituation(n harness.NodeID) string { return "a kill of " + string(n) }
+
+// killedNodeRows returns the rows of the nodes without a disk that a run has killed.
+func killedNodeRows(res harness.Result) (rows []string) {
+	for _, f := range res.Faults {
+		if f.Fault.Diskless && f.Evidence.IsVerified() && len(f.Fault.Nodes) == 1 {
+			rows = append(rows, result.SituationRowName(killSituation(f.Fault.Nodes[0])))
+		}
+	}
+	return rows
 }
 
 // faultOnAllNodes returns a power loss if that is possible. But if the store is known to fail in a

@@ -100,7 +100,9 @@ func (c *collisions) add(k clockedKey, s scope) {
 		if !slices.ContainsFunc(c.examples, ofSameGroup) {
 			c.examples = append(c.examples, k.explain(w, rival, read, s))
 		}
-		c.examples[slices.IndexFunc(c.examples, ofSameGroup)].Count++
+		example := &c.examples[slices.IndexFunc(c.examples, ofSameGroup)]
+		example.Count++
+		example.ByKey = append(example.ByKey, harness.Anomaly{Kind: Kind, Key: k.Name})
 	}
 }
 

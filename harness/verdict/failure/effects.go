@@ -10,8 +10,8 @@ import (
 )
 
 // withoutDuplicates returns the instances of a run without those that are only another checker's
-// view of an instance, see [anomalykind.Kind.Causes]. Both must be in the same workload, but need
-// not have the same key, because checkers keep only a few examples of each kind.
+// view of an instance, see [anomalykind.Kind.Causes]. Both must be about the same key, if the
+// effect has one.
 func withoutDuplicates(instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(effect Instance) bool {
 		return slices.ContainsFunc(instances, func(in Instance) bool {
@@ -20,7 +20,9 @@ func withoutDuplicates(instances []Instance) []Instance {
 				// recover, whichever faults the run had.
 				return !effect.AllRunning
 			}
-			return slices.Contains(anomalykind.Of(effect.Kind).Causes, in.Kind) && in.Workload == effect.Workload
+			sharesKey := effect.Duplicate || effect.Key == "" || effect.Key == in.Key
+			return slices.Contains(anomalykind.Of(effect.Kind).Causes, in.Kind) && in.Workload == effect.Workload &&
+				sharesKey
 		})
 	})
 }

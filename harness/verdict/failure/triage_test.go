@@ -396,3 +396,24 @@ func TestHasNameIgnoresGenericArgumentsOfRust(t *testing.T) {
 		}
 	}
 }
+
+func TestKnownFailureHidesOnlyEffectsInItsOwnKeys(t *testing.T) {
+	for _, c := range []struct {
+		effect       harness.Anomaly
+		wantFailures int
+	}{
+		{harness.Anomaly{Key: "a"}, 1},
+		{harness.Anomaly{Key: "b", Duplicate: true}, 1},
+		{harness.Anomaly{Key: "b"}, 2},
+	} {
+		lost := findingWithAnomaly("unique lasting", "lost-write", "", "")
+		unlisted := findingWithAnomaly("unique listings", "unlisted-key", "", "")
+		lost.Anomalies[0].Key = "a"
+		unlisted.Anomalies[0].Key, unlisted.Anomalies[0].Duplicate = c.effect.Key, c.effect.Duplicate
+
+		triage := Triage{Known: Known{Failures: map[string]string{"lost-write without faults": "not fixed yet"}}}
+		if got := triage.Classify(InstancesInRun(failedRun("", lost, unlisted), nil)); len(got) != c.wantFailures {
+			t.Errorf("%+v: got %d failures, want %d", c.effect, len(got), c.wantFailures)
+		}
+	}
+}

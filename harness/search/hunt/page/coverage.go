@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt/result"
@@ -47,12 +48,13 @@ func (p huntPage) effortSummary() string {
 	return text
 }
 
-// leftOutLines says briefly what a hunt that has passed did not try.
+// leftOutLines says briefly what a hunt that has passed has excused, or did not try.
 func (p huntPage) leftOutLines() []string {
 	if p.Plan.Target == "" || p.Verdict != harness.Valid {
 		return nil
 	}
-	return slices.Concat(p.untriedLines(), []string{p.missingSituationsLine(), p.episodeShareLine()})
+	excused := story.With("excused: ", claim.DescribeExemptions(p.Tally.ClaimResults()))
+	return slices.Concat([]string{excused}, p.untriedLines(), []string{p.missingSituationsLine(), p.episodeShareLine()})
 }
 
 // untestedLines returns lines with the workloads, faults and settings that have not run.

@@ -3,6 +3,7 @@ package result
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
@@ -23,10 +24,14 @@ type ClaimRow struct {
 	Why         string `json:"why,omitempty"` // why one of those runs did not check the claim
 	// NotClaimed is set if the store has excluded the claim in those runs.
 	NotClaimed bool `json:"not_claimed,omitempty"`
+	// The sums of the cases of all runs, as in [harness.ClaimResult].
+	Checked int            `json:"checked,omitempty"`
+	Exempt  map[string]int `json:"exempt,omitempty"`
 }
 
 func claimRowOf(c harness.ClaimResult) ClaimRow {
 	row := ClaimRow{Name: c.Name, Workload: c.Workload, NotClaimed: c.Outcome == harness.ClaimNotClaimed}
+	row.Checked, row.Exempt = c.Checked, c.Exempt
 	switch {
 	case c.Outcome == harness.ClaimHeld:
 		row.Held = 1
@@ -62,13 +67,22 @@ func (t *Tally) addClaim(more ClaimRow) {
 	row.Violated += more.Violated
 	row.Missed += more.Missed
 	row.Unexercised += more.Unexercised
+
+	row.Checked += more.Checked
+	if len(more.Exempt) > 0 {
+		exempt := maps.Clone(more.Exempt) // other tallies may share both maps
+		for reason, n := range row.Exempt {
+			exempt[reason] += n
+		}
+		row.Exempt = exempt
+	}
 }
 
 // ClaimResults returns the result of each claim over all runs. A claim counts as checked if at
 // least one run has checked it.
 func (t Tally) ClaimResults() (all []harness.ClaimResult) {
 	for _, row := range t.Claims {
-		c := harness.ClaimResult{Name: row.Name, Workload: row.Workload}
+		c := harness.ClaimResult{Name: row.Name, Workload: row.Workload, Checked: row.Checked, Exempt: row.Exempt}
 		runs := story.Count(row.Held+row.Violated+row.Missed+row.Unexercised, "run", "runs")
 		switch {
 		case row.Violated > 0:
