@@ -27,17 +27,6 @@ func (j Job) isFileTarget() bool {
 	return j.Target != "" && !target.IsBuiltin(name)
 }
 
-// DefaultTargetFile returns the name of the target file that commands read in a directory unless
-// their flags choose another store, or "" if there is none.
-func DefaultTargetFile(dir string) string {
-	for _, name := range []string{"cartwheel.yaml", "cartwheel.yml"} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return name
-		}
-	}
-	return ""
-}
-
 // storeLocation returns where the store is, with the folder that a replay needs to find its files.
 func (j Job) storeLocation() harness.Where {
 	w := j.Where

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/label"
+	"cartwheel/harness/verdict"
 	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
@@ -71,7 +72,7 @@ func NewScreen(res harness.Result) Screen {
 	}
 
 	if res.Verdict == harness.Unknown {
-		s.Closing = []string{"  next step: " + doubt.Advice(res)}
+		s.Closing = []string{"  tested: " + verdict.StoreName(res.Plan), "  next step: " + doubt.Advice(res)}
 	}
 	if res.Dir != "" {
 		s.Report = filepath.Join(res.Dir, IndexFile)

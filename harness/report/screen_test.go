@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"cartwheel/harness"
 	"cartwheel/harness/verdict/evidence"
 	"cartwheel/internal/plaintext"
 )
@@ -72,5 +73,12 @@ func TestFoldedCommandHasTheSameWordsInAShell(t *testing.T) {
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", script).Output()
 	if want := strings.Join(words, "\n") + "\n"; err != nil || string(got) != want || len(lines) < 3 {
 		t.Errorf("%s\nprinted %q (%v), want %q from several lines", script, got, err, want)
+	}
+}
+
+func TestScreenOfAnUnknownRunNamesItsStore(t *testing.T) {
+	res := harness.Result{Verdict: harness.Unknown, Reasons: []string{"why"}, Plan: harness.Plan{Target: "cartwheel"}}
+	if got := screenText(t, NewScreen(res)); !strings.Contains(got, "tested: the reference store") {
+		t.Errorf("got %q, want the reference store in it", got)
 	}
 }

@@ -26,10 +26,10 @@ func excuseIdleCheckers(findings []harness.Finding) {
 }
 
 // unmetExpectationReasons returns the headline of a run in which only the script has failed.
-func unmetExpectationReasons(f harness.Finding) []string {
+func unmetExpectationReasons(p harness.Plan, f harness.Finding) []string {
 	return []string{
 		"an expectation of the scenario was not met: " + label.DescribeViolation(f),
-		"no checker has found a violation, so either the store or the expectation may be wrong",
+		"no checker has found a violation, so either " + StoreName(p) + " or the expectation may be wrong",
 	}
 }
 

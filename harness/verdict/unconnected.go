@@ -27,10 +27,10 @@ func unconnectedReasons(res harness.Result, h *batch.History) []string {
 		return nil
 	}
 
-	reason := "no node of " + storeName(res.Plan) + " ever returned a value that was written through another node, " +
+	reason := "no node of " + StoreName(res.Plan) + " ever returned a value that was written through another node, " +
 		"so the nodes may not form one cluster, or clients may bypass a gateway"
 	if !reads.sawOwn {
-		reason = "no read of " + storeName(res.Plan) + " ever returned a value that was written, " +
+		reason = "no read of " + StoreName(res.Plan) + " ever returned a value that was written, " +
 			"so the client may not fit the store"
 	}
 	return []string{reason}

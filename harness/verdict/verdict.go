@@ -90,7 +90,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 			continue
 		}
 		if f.Checker == script.Function {
-			return unmetExpectationReasons(f)
+			return unmetExpectationReasons(res.Plan, f)
 		}
 
 		violated := res.Plan.Terms.Guarantee
@@ -102,7 +102,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 		}
 
 		what, remark := label.Headline(f)
-		if reasons = []string{storeName(res.Plan) + " violated " + violated + ": " + what}; remark != "" {
+		if reasons = []string{StoreName(res.Plan) + " violated " + violated + ": " + what}; remark != "" {
 			reasons = append(reasons, remark)
 		}
 	}
@@ -150,12 +150,12 @@ func validRunReasons(res harness.Result) []string {
 		}
 	}
 
-	why := story.Count(checkers, "checker", "checkers") + " found nothing wrong"
+	why := story.Count(checkers, "checker", "checkers") + " found nothing wrong with " + StoreName(res.Plan)
 	switch {
 	case model != "" && whole:
-		why = storeName(res.Plan) + " satisfied " + model
+		why = StoreName(res.Plan) + " satisfied " + model
 	case model != "":
-		why = storeName(res.Plan) + " satisfied a part of " + model
+		why = StoreName(res.Plan) + " satisfied a part of " + model
 	}
 
 	if slices.Contains(unclaimed, string(property.Convergence)) {
@@ -194,8 +194,8 @@ func JoinFirstNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// storeName returns the subject of a headline.
-func storeName(p harness.Plan) string {
+// StoreName returns the name by which a verdict refers to the store of a run.
+func StoreName(p harness.Plan) string {
 	switch {
 	case p.Target == "":
 		return "the history"

@@ -107,3 +107,14 @@ func TestValueOfAnotherKeyGivesTheHeadline(t *testing.T) {
 		}
 	}
 }
+
+func TestHeadlineOfAValidRunNamesItsStore(t *testing.T) {
+	for want, p := range map[string]harness.Plan{
+		"found nothing wrong with the reference store in": {Target: "cartwheel"},
+		"found nothing wrong with olric in":               {Target: "olric", Terms: harness.Terms{Model: "eventual"}},
+	} {
+		if got := validRunReasons(harness.Result{Plan: p})[0]; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}

@@ -83,9 +83,6 @@ the address of the store.`,
 				return err
 			}
 
-			if known.Known, err = failure.ReadKnown(known.file); err != nil {
-				return fmt.Errorf("%w: %v", errUsage, err)
-			}
 			if startup <= 0 {
 				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
@@ -95,6 +92,9 @@ the address of the store.`,
 
 			if err := useDefaultTargetFile(c.Flags(), len(args) > 0 || j.Client != ""); err != nil {
 				return err
+			}
+			if known.Known, err = failure.ReadKnown(known.file); err != nil {
+				return fmt.Errorf("%w: %v", errUsage, err)
 			}
 			if len(storeFlagsOf(j.Test)) > 0 {
 				if len(listings) > 0 || claims.TTLGranularity != 0 {

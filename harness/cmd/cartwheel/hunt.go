@@ -62,8 +62,8 @@ regression. Far more errors are a regression too. The replays of a possible regr
 the budget, for --overtime; if they do not decide, the result is unknown. "--baseline last-good"
 compares with the last commit that passed, which --state remembers.
 
-Without --target, --compose or --attach it reads cartwheel.yaml in the working directory. Without that
-file, or with --cluster sim, it searches the reference store in simulation.
+Without --target, --compose or --attach it reads cartwheel.yaml in the working directory, or above it.
+Without that file, or with --cluster sim, it searches the reference store in simulation.
 
 The budget ends only the load of the last run, which then still waits for the store. With --deadline
 the hunt has written its verdict and cleaned up by that time. A run that it has to stop is unknown.

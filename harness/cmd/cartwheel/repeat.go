@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/verdict"
 	"cartwheel/internal/confidence"
 )
 
@@ -70,8 +71,9 @@ func (a *app) printFailureRate(verdicts []harness.Verdict, planned int) {
 		failureWord = "failed as expected"
 	}
 
-	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.VerdictText(a.verdict)),
-		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord)
+	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s, testing %s", strings.ToUpper(plan.VerdictText(a.verdict)),
+		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord,
+		verdict.StoreName(plan))
 	if known >= label.ConfidenceRunsMin {
 		lo, hi := confidence.Interval(failed, known)
 		a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+

@@ -49,7 +49,7 @@ func TestRepeatsThatEndEarlyAreNotValid(t *testing.T) {
 }
 
 func TestOnlyManyRunsGetAConfidenceInterval(t *testing.T) {
-	for runs, want := range map[int]string{2: "2 invalid\n", 10: "between 72.2 % and 100.0 %"} {
+	for runs, want := range map[int]string{2: "2 invalid, testing the history\n", 10: "between 72.2 % and 100.0 %"} {
 		var b strings.Builder
 		(&app{out: &b}).printFailureRate(slices.Repeat([]harness.Verdict{harness.Invalid}, runs), runs)
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "%") != (runs == 10) {

@@ -149,6 +149,9 @@ or CI set, a terminal gets the same plain lines as a log.`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			if err := refuseEmptyStoreFlags(c.Flags()); err != nil {
+				return err
+			}
 			if injectsFaults(c) {
 				interrupt.SurviveClosedOutput()
 			}

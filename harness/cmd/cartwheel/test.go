@@ -42,9 +42,9 @@ faults. Then it heals all faults, reads the final state from every node, and che
 history against the store's consistency model. The report is written to results/latest.
 
 --target chooses the store: your own, described in a YAML file (docs/reference/TARGET-FILES.md), or
-one that "cartwheel targets" lists. The default is cartwheel.yaml in the working directory. Without
-that file, or with --cluster sim, it is the reference store, a Dynamo-style store that is part of
-this project.
+one that "cartwheel targets" lists. The default is cartwheel.yaml in the working directory, or in a
+folder above it. Without that file, or with --cluster sim, it is the reference store, a Dynamo-style
+store that is part of this project.
 
 ` + workloadsHelp() + `
 

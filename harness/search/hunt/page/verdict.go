@@ -96,7 +96,7 @@ func (p huntPage) describeHarm(g result.Group) string {
 func (p huntPage) whyValid() string {
 	failures := p.Failures()
 	if len(failures) == 0 {
-		return "no failure was found in " + report.FormatCount(p.totalRuns(), "run", "runs")
+		return "no failure of " + p.Plan.Target + " was found in " + report.FormatCount(p.totalRuns(), "run", "runs")
 	}
 
 	byStatus, firstTime := map[string]int{}, 0
@@ -114,7 +114,7 @@ func (p huntPage) whyValid() string {
 		}
 	}
 
-	text := fmt.Sprintf("the store has %s (%s)",
+	text := fmt.Sprintf("%s has %s (%s)", p.Plan.Target,
 		report.FormatCount(len(failures), "failure", "failures"), strings.Join(counts, ", "))
 	if firstTime > 0 {
 		text += "; " + report.FormatCount(firstTime, "was", "were") + " found for the first time"
