@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -20,7 +21,7 @@ type describedProtocol struct {
 
 var _ thirdparty.DescribedProtocol = describedProtocol{}
 
-// parseAPI returns the protocol of a file with the field api.
+// parseAPI returns the protocol of a file with the field api, and adds the claims that it implies.
 func (f *targetFile) parseAPI(dir string) (thirdparty.Protocol, error) {
 	credentials := []string{login.User, login.Password, login.Token}
 	api, err := apiclient.Parse(f.API, apiclient.Options{
@@ -31,6 +32,10 @@ func (f *targetFile) parseAPI(dir string) (thirdparty.Protocol, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+
+	if l := &f.Listings; api.ScansByCursor() {
+		l.ExceedsLimit, l.Repeats = cmp.Or(l.ExceedsLimit, "true"), cmp.Or(l.Repeats, "true")
 	}
 
 	open := func(h thirdparty.Hello, l login.Login) (harness.Client, error) {

@@ -73,3 +73,31 @@ api:
 		t.Errorf("got the secrets %q, %v; want only the password", got, err)
 	}
 }
+
+func TestScanOfRedisImpliesLongPagesAndRepeats(t *testing.T) {
+	const scan = "SCAN $next MATCH $prefix* COUNT $limit"
+	for _, c := range []struct {
+		call, stated string
+		want         harness.Listings
+	}{
+		{scan, "", harness.Listings{ExceedsLimit: true, Repeats: true}},
+		{"hscan h $next", "", harness.Listings{ExceedsLimit: true, Repeats: true}},
+		{scan, "listings: {repeats: false}", harness.Listings{ExceedsLimit: true}},
+		{"LIST $next $prefix $limit", "", harness.Listings{}},
+	} {
+		s, err := parseTargetFile("s.yaml", ".", "", []byte(`name: s
+protocol: redis
+port: 1
+api:
+  get: {call: GET $key}
+  put: {call: SET $key $value}
+  scan: {call: `+c.call+`, start: 0, next: 0, keys: 1}
+`+c.stated))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := s.Claims(nil); err != nil || got.Listings != c.want {
+			t.Errorf("%s with %q: got %+v and %v, want %+v", c.call, c.stated, got.Listings, err, c.want)
+		}
+	}
+}

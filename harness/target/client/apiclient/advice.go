@@ -118,6 +118,14 @@ func (l *listing) adviceForTrialPages(pages []*exchange, prefix string) []string
 
 	keyPattern := regexp.MustCompile(regexp.QuoteMeta(prefix) + `\d+`)
 	isVerbatim := func(name string) bool { return keyPattern.FindString(name) == name }
+	if !l.filtersLocally && l.listedAs != keyStep && hasDataAfterEachKey(pages, isVerbatim) {
+		return []string{
+			fmt.Sprintf("The healthy store listed %q after the key %q, and such an item after each key.", names[1], names[0]),
+			"If those are values or scores, as with HSCAN, leave $prefix out of api.scan.call, so that cartwheel " +
+				"drops them. Or ask the store for the keys alone, as with NOVALUES.",
+			"If it should list only keys, set this in api.scan:", "  listed-as: " + keyStep,
+		}
+	}
 	if len(names) > 0 && !slices.ContainsFunc(names, isVerbatim) && l.listedAs != keyStep {
 		i := slices.IndexFunc(names, keyPattern.MatchString)
 		if i >= 0 {
@@ -148,6 +156,25 @@ func (l *listing) adviceForTrialPages(pages []*exchange, prefix string) []string
 		}
 	}
 	return nil
+}
+
+// hasDataAfterEachKey reports whether pages consist of records, each of which is a key and the same
+// number of other items.
+func hasDataAfterEachKey(pages []*exchange, isKey func(string) bool) bool {
+	var lengths []int // of the records
+	for _, page := range pages {
+		for i, name := range page.names {
+			switch {
+			case isKey(name):
+				lengths = append(lengths, 1)
+			case i == 0:
+				return false
+			default:
+				lengths[len(lengths)-1]++
+			}
+		}
+	}
+	return len(lengths) > 1 && lengths[0] > 1 && slices.Min(lengths) == slices.Max(lengths)
 }
 
 // adviceForValues says how to describe values that the answer to a read has in another place.

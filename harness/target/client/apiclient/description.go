@@ -170,6 +170,7 @@ func (p *parser) parseFunction(name string, n *yamlfile.Node, hasContexts bool) 
 	case isRead(name):
 		p.parseReadPaths(f, n)
 	case !isWrite(name):
+		p.AllowsLongPages = p.AllowsLongPages || name == harness.Scan && f.isCursorScan()
 		f.listing = p.parseListing(name, n)
 	case name == harness.PutTTL && !p.variables[ttlVariable] && !p.variables[ttlMillisVariable]:
 		p.addf(n.Line, "%s must send $%s or $%s, in its call, body or headers", name, ttlVariable, ttlMillisVariable)

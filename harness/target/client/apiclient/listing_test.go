@@ -255,3 +255,11 @@ func TestFormOfAllListingsIsAskedAbout_Slow(t *testing.T) {
 	s.listedAs, s.listsInclusively = "", true // the store's own token is wrong
 	s.expect(t, harness.Invalid)
 }
+
+func TestDataBetweenListedKeysIsAskedAbout(t *testing.T) {
+	for _, data := range [][]string{{"a value"}, {"a value", "7"}} {
+		s := fakeStore{scan: "next: cursor", listedAfterKey: data, test: engine.Test{Workload: "scan"}}
+		res := s.expect(t, harness.Unknown, `listed "a value" after the key`, "leave $prefix out")
+		s.followAdvice(t, res, "should").expect(t, harness.Invalid)
+	}
+}

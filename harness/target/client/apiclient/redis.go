@@ -5,16 +5,20 @@ import (
 	"regexp"
 	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/internal/yamlfile"
 )
 
 // A RedisConn sends commands in the wire format of Redis.
 type RedisConn interface {
 	// Send sends a command once. The reply is nil, a string, an int64, a list of these as []any, or
-	// an error that the server has sent.
+	// an error that the server has sent, also within a list.
 	Send(ctx context.Context, words []string) (reply any, err error)
 	Close() error
 }
+
+// commandSeparatorPattern matches what ends a command in a script.
+var commandSeparatorPattern = regexp.MustCompile(`[\r\n]|;\s|\s&&\s`)
 
 // parseRedisCall parses a command: a text with spaces between its words, or a list of words.
 func (p *parser) parseRedisCall(function *yamlfile.Node) (words []textTemplate) {
@@ -28,6 +32,10 @@ func (p *parser) parseRedisCall(function *yamlfile.Node) (words []textTemplate) 
 	for _, item := range call.Items {
 		words = append(words, p.parseTemplate(item.Line, p.parseText(item)))
 	}
+	if commandSeparatorPattern.MatchString(strings.TrimSpace(call.Text)) {
+		p.addf(call.Line, "call: it is sent as one command, so it cannot have several lines, ; or &&: write a list "+
+			"of words if the store expects those, and a client program to send several commands")
+	}
 	for word := range strings.FieldsSeq(call.Text) {
 		if strings.ContainsAny(word[:1], `"'`) {
 			p.addf(call.Line, "call: quotes would be sent, so write a list of words, as in [EVAL, 'return 1', 0]")
@@ -39,6 +47,21 @@ func (p *parser) parseRedisCall(function *yamlfile.Node) (words []textTemplate) 
 		p.addf(call.Line, "call: want a command and its arguments, such as GET $key")
 	}
 	return words
+}
+
+// ScansByCursor reports whether listings use SCAN or one of its variants, such as HSCAN. Their COUNT
+// is only a hint, and they may return a key more than once.
+func (api *API) ScansByCursor() bool { return api.description.functions[harness.Scan].isCursorScan() }
+
+// scanCommandPattern also matches the commands of modules, such as DM.SCAN.
+var scanCommandPattern = regexp.MustCompile(`(?i)^(\w+\.)?[HSZ]?SCAN$`)
+
+func (f *function) isCursorScan() bool {
+	if f == nil || len(f.words) == 0 {
+		return false
+	}
+	command, _ := f.words[0].fill(nil)
+	return scanCommandPattern.MatchString(command)
 }
 
 type redisTransport struct {

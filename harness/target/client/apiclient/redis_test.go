@@ -61,6 +61,7 @@ func TestRedisCommandKeepsEachVariableOneWord(t *testing.T) {
 	op := harness.Op{F: harness.Put, Key: "a key", Value: "x\r\nDEL y"}
 	for call, want := range map[string][]string{
 		"DM.PUT m k:$key $value":               {"DM.PUT", "m", "k:a key", op.Value},
+		"|\n    SET $key $value\n":             {"SET", op.Key, op.Value},
 		"[EVAL, 'return 1', $w, $key, $value]": {"EVAL", "return 1", "2", op.Key, op.Value},
 	} {
 		c, commands := serveRedis(t, redisGet+"put:\n  call: "+call, "+OK\r\n")
@@ -88,6 +89,10 @@ func TestRedisReplyToRead(t *testing.T) {
 		{name: "no reply", get: redisGet, fails: true},
 		{name: "list as a value", get: redisGet, reply: "*1\r\n+a\r\n", fails: true},
 		{name: "siblings", get: "get: {call: V $key, siblings: .}\n", reply: "*2\r\n+a\r\n:7\r\n", want: []string{"a", "7"}},
+		{name: "error as an item", get: "get: {call: MGET $key, value: 0}\n", reply: "*1\r\n-no upstream host\r\n", fails: true},
+		{name: "error as a sibling", get: "get: {call: V $key, siblings: .}\n", reply: "*2\r\n+a\r\n-b\r\n", fails: true},
+		{name: "deep error", get: "get: {call: V $key, value: 0.0}\n", reply: "*1\r\n*1\r\n-busy\r\n", fails: true},
+		{name: "described error as an item", get: redisGet, reply: "*1\r\n-KEYNOTFOUND key not found\r\n"},
 		{name: "last item", get: "get: {call: V $key, value: -1}\n", reply: "*2\r\n+a\r\n+b\r\n", want: []string{"b"}},
 		{name: "no last item", get: "get: {call: V $key, value: -1}\n", reply: "*0\r\n"},
 	} {
@@ -130,11 +135,14 @@ func TestRedisErrorIsDefiniteOnlyIfRejectedNamesIt(t *testing.T) {
 
 func TestRedisDescriptionIsRefused(t *testing.T) {
 	for description, want := range map[string]string{
-		"put: {call: SET $key, body: $value}":               "has no body",
-		"put: {call: $key $value}":                          "want a command",
-		"put: {call: []}":                                   "want a command",
-		`put: {call: EVAL "return 1" 1 $key $value}`:        "write a list of words",
-		"put: {call: SET $key $value, failed: ERR timeout}": "is no status",
+		"put: {call: SET $key, body: $value}":                 "has no body",
+		"put: {call: $key $value}":                            "want a command",
+		"put:\n  call: |\n    HSET h $key $value\n    WAIT 1": "several lines",
+		"put: {call: HSET h $key $value; WAIT 1}":             "several lines",
+		"put: {call: HSET h $key $value && WAIT 1}":           "several lines",
+		"put: {call: []}":                                     "want a command",
+		`put: {call: EVAL "return 1" 1 $key $value}`:          "write a list of words",
+		"put: {call: SET $key $value, failed: ERR timeout}":   "is no status",
 	} {
 		if _, err := parseAPI(Redis, redisGet+description); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", description, err, want)

@@ -47,7 +47,8 @@ type fakeStore struct {
 	takesRefusedWrites                bool   // such a node stores a write, whatever it answers
 	ignoresTTL                        bool
 	listsDeleted                      bool
-	listedAs                          string // a format for the keys of a page; optional
+	listedAs                          string   // a format for the keys of a page; optional
+	listedAfterKey                    []string // further items of a page
 	listsInclusively, omitsEmptyList  bool
 	listsBelowCursor                  bool // the cursor replaces the prefix
 	// override may replace the answer to a request, which then has no effect.
@@ -174,6 +175,9 @@ func (s *runningStore) listKeys(page harness.Page) string {
 	}
 	for i, key := range keys {
 		keys[i] = fmt.Sprintf(cmp.Or(s.listedAs, "%s"), key)
+	}
+	for i := len(keys); i > 0; i-- {
+		keys = slices.Insert(keys, i, s.listedAfterKey...)
 	}
 	if len(keys) > 0 || !s.omitsEmptyList {
 		answer["keys"] = keys

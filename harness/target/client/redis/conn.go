@@ -16,28 +16,32 @@ type Conn struct{ client *client }
 func OpenConn(address string, l login.Login) Conn { return Conn{newClient(address, Options{Login: l})} }
 
 // Send sends a command once. The reply is nil, a string, an int64, a list of these as []any, or an
-// error that the server has sent.
+// error that the server has sent, also within a list.
 func (c Conn) Send(ctx context.Context, words []string) (reply any, err error) {
 	reply, err = c.client.call(ctx, words[0], redis.Args{}.AddFlat(words[1:])...)
-	if sent, isReply := reply.(redis.Error); isReply {
-		return errors.New(string(sent)), nil
+	if _, isSent := reply.(redis.Error); isSent {
+		err = nil
 	}
-	return withStrings(reply), err
+	return convertReply(reply), err
 }
 
 // Close closes the connection.
 func (c Conn) Close() error { return c.client.Close() }
 
-// withStrings replaces the bytes and the errors in a reply by strings.
-func withStrings(reply any) any {
+// convertReply replaces the bytes in a reply by strings. A list that contains an error becomes that
+// error: a proxy answers MGET like that if it cannot reach a key.
+func convertReply(reply any) any {
 	switch r := reply.(type) {
 	case []byte:
 		return string(r)
 	case redis.Error:
-		return string(r)
+		return errors.New(string(r))
 	case []any:
 		for i := range r {
-			r[i] = withStrings(r[i])
+			r[i] = convertReply(r[i])
+			if err, isError := r[i].(error); isError {
+				return err
+			}
 		}
 	}
 	return reply
