@@ -67,7 +67,7 @@ func (p *rulePrinter) printResult(r rules.Result) {
 
 func (p *rulePrinter) printRemedy(r rules.Result) {
 	switch {
-	case r.Cause == rules.CauseCluster, r.Cause == rules.CauseStore:
+	case r.Cause == rules.CauseCluster, r.Cause == rules.CauseStore, r.Cause == rules.CauseDescriptionOrStore:
 	case r.Cause == rules.CauseClusterOrStore:
 		r.Remedy = "look in the nodes' logs for whether they reach each other"
 	case p.builtIn != nil && p.builtIn.Described:
@@ -84,7 +84,11 @@ func (p *rulePrinter) printRemedy(r rules.Result) {
 	case r.Cause == rules.CauseStore:
 		p.printDetail("What to do: %s, or accept this behaviour in %s:\n%s", r.Remedy, p.knownFile, entry)
 	default:
-		p.printDetail("If the client is the cause: %s", r.Remedy)
+		client := "client"
+		if p.builtIn != nil && p.builtIn.Described {
+			client = "target file"
+		}
+		p.printDetail("If the %s is the cause: %s", client, r.Remedy)
 		p.printDetail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
 			p.knownFile, entry)
 	}

@@ -58,42 +58,87 @@ func TestBuiltInClientBreaksOnlyTheRulesThatTheStoreFails(t *testing.T) {
 	}
 }
 
-// A limitedClient fails the puts of large values, and the gets of keys with a slash.
-type limitedClient struct{ mapClient }
+// A filteredClient passes each request through a function, which may change it or fail it.
+type filteredClient struct {
+	mapClient
+	filter func(*harness.Op) error
+}
 
-func (c limitedClient) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
-	if strings.Contains(key, "/") {
-		return harness.Reading{}, errors.New("status 400")
+func (c filteredClient) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
+	if err := c.filter(&harness.Op{F: harness.Get, Key: key}); err != nil {
+		return harness.Reading{}, err
 	}
 	return c.mapClient.Get(ctx, key, o)
 }
 
-func (c limitedClient) Put(
+func (c filteredClient) Put(
 	ctx context.Context, key, value string, seen []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
-	if len(value) > 1000 {
-		return harness.Reading{}, errors.New("unexpected EOF")
+	op := harness.Op{F: harness.Put, Key: key, Value: value}
+	if err := c.filter(&op); err != nil {
+		return harness.Reading{}, err
 	}
-	return c.mapClient.Put(ctx, key, value, seen, o)
+	return c.mapClient.Put(ctx, key, op.Value, seen, o)
+}
+
+// resultsOfBuiltIn returns the results of the rules that a built-in client has not passed.
+func resultsOfBuiltIn(t *testing.T, b BuiltIn, store harness.Client) (results []Result) {
+	t.Helper()
+	_, address := bridgetest.Serve(t)
+	b.Abilities.Can = []string{harness.Get, harness.Put}
+	b.Open = func(context.Context, bridge.Hello) (harness.Client, error) { return store, nil }
+
+	limits := defaultLimits
+	limits.writeVisible = 0
+	tester := newClientTester(bridge.Options{}, bridge.Hello{Node: "n1", Address: address}, Claims{BuiltIn: &b}, limits)
+	if err := tester.checkRules(t.Context(), allRules(), func(r Result) {
+		if !r.OK {
+			results = append(results, r)
+		}
+	}); err != nil {
+		t.Fatal(err)
+	}
+	return results
+}
+
+func withFilter(filter func(*harness.Op) error) filteredClient {
+	return filteredClient{mapClient{values: map[string][]harness.Sibling{}}, filter}
 }
 
 func TestKeysAndValuesThatAStoreRefusesBreakNoRule(t *testing.T) {
-	_, address := bridgetest.Serve(t)
-	store := limitedClient{mapClient{values: map[string][]harness.Sibling{}}}
-	claims := Claims{BuiltIn: &BuiltIn{
-		Abilities: harness.Abilities{Can: []string{harness.Get, harness.Put}},
-		Open:      func(context.Context, bridge.Hello) (harness.Client, error) { return store, nil },
-	}}
-
-	var skipped string
-	err := claims.Try(t.Context(), bridge.Options{}, bridge.Hello{Node: "n1", Address: address}, func(r Result) {
-		if r.Skipped {
-			skipped += r.Problem
-		} else if !r.OK {
-			t.Errorf("got %+v, want no broken rule", r)
+	got := resultsOfBuiltIn(t, BuiltIn{}, withFilter(func(op *harness.Op) error {
+		if len(op.Value) > 1000 || strings.Contains(op.Key, "/") {
+			return errors.New("status 400")
 		}
-	})
-	if err != nil || !strings.Contains(skipped, "refused 64 KiB;") || !strings.Contains(skipped, "refused a slash;") {
-		t.Errorf("got %v, and skipped %q; want the large value and the slash named", err, skipped)
+		return nil
+	}))
+	if len(got) != 2 || !got[0].Skipped || !got[1].Skipped ||
+		!strings.Contains(got[0].Problem, "refused 64 KiB;") || !strings.Contains(got[1].Problem, "refused a slash;") {
+		t.Errorf("got %+v; want two skipped rules, which name the large value and the slash", got)
+	}
+}
+
+func TestAcknowledgedKeyThatCannotBeReadBreaksARule(t *testing.T) {
+	for _, failure := range []error{errors.New("no quorum"), harness.NotDone(errors.New("no quorum"))} {
+		got := resultsOfBuiltIn(t, BuiltIn{}, withFilter(func(op *harness.Op) error {
+			if op.F == harness.Get && strings.Contains(op.Key, " ") {
+				return failure
+			}
+			return nil
+		}))
+		if len(got) != 1 || got[0].Skipped || got[0].Failure != "unreadable-key without faults" ||
+			!strings.HasPrefix(got[0].Problem, "a blank: the put was acknowledged") {
+			t.Errorf("got %+v, want one broken rule for the unreadable key", got)
+		}
+	}
+}
+
+func TestChangedValueMayBeDueToTheTemplate(t *testing.T) {
+	got := resultsOfBuiltIn(t, BuiltIn{Described: true}, withFilter(func(op *harness.Op) error {
+		op.Value = strings.ReplaceAll(op.Value, `\\`, `\`)
+		return nil
+	}))
+	if len(got) != 1 || got[0].Cause != CauseDescriptionOrStore || !strings.Contains(got[0].Remedy, "base64($value)") {
+		t.Errorf("got %+v, want one broken rule that names the target file and base64", got)
 	}
 }

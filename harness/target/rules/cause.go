@@ -20,6 +20,8 @@ const (
 	CauseStore          Cause = "the store"
 	CauseClientOrStore  Cause = "the client or the store"
 	CauseClusterOrStore Cause = "the cluster's set-up or the store"
+
+	CauseDescriptionOrStore Cause = "the target file or the store"
 )
 
 // A blamedError is a broken rule whose cause the check has found out.
@@ -57,6 +59,7 @@ var digits = regexp.MustCompile(`\d+`)
 // explains reports whether an earlier broken rule has the same cause as the result of rule r.
 func explains(earlier Result, r rule, res Result) bool {
 	readsBack := slices.Contains(r.requiredFunctions, harness.Get) && slices.Contains(r.requiredFunctions, harness.Put)
-	return earlier.Rule == putRule && readsBack && res.Cause == earlier.Cause ||
+	hasSameCause := res.Cause == earlier.Cause || res.Cause == CauseDescriptionOrStore
+	return earlier.Rule == putRule && readsBack && hasSameCause ||
 		digits.ReplaceAllString(earlier.Problem, "") == digits.ReplaceAllString(res.Problem, "")
 }

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,6 +50,11 @@ func checkScanOfSpecialKeys(ctx context.Context, t *clientTester) error {
 		err := t.putIndexAsValue(ctx, keys)
 		for i := 0; i < len(keys) && err == nil; i++ {
 			_, err = t.awaitValues(ctx, keys[i], fmt.Sprint(i))
+			if _, failed := errors.AsType[failedOpError](err); failed {
+				if err := t.explainFailedReadBack(changedKey, err); err != nil {
+					return wrapWithExampleName(name, err)
+				}
+			}
 		}
 		if err != nil {
 			unused = append(unused, name)

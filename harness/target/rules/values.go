@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/verdict/collision"
 )
 
@@ -243,14 +244,14 @@ func wrapWithExampleName(name string, err error) error {
 // A specialText is text that clients are likely to change by mistake.
 type specialText struct{ name, text string }
 
-// isRefusal reports whether the store has failed an operation. The indefinite error of a client
+// isRefusal reports whether the store has failed a put. The indefinite error of a client
 // program may be its own exception, but a built-in client only passes on the store's.
 func (t *clientTester) isRefusal(err error) bool {
 	failed, ok := errors.AsType[failedOpError](err)
 	return ok && (failed.definite || t.claims.BuiltIn != nil)
 }
 
-// putAndReadBack puts all examples and reads them back. An example that the store refuses is
+// putAndReadBack puts all examples and reads them back. An example whose put the store refuses is
 // skipped, because that is not the client's fault, and runs do without such keys and values.
 func (t *clientTester) putAndReadBack(
 	ctx context.Context, anomaly string, all []specialText, pair func(specialText) (key, value string),
@@ -272,20 +273,11 @@ func (t *clientTester) putAndReadBack(
 		entries = append(entries, entry{e.name, key, value})
 	}
 
-	for i, e := range entries {
-		_, err := t.awaitValues(ctx, e.key, e.value)
-		if t.isRefusal(err) {
-			refused = append(refused, e.name)
-			continue
-		}
-		if _, ok := errors.AsType[wrongValuesError](err); ok {
-			if t.isDescribed() && i > 0 { // the description has worked, and cartwheel does the escaping
-				err = blamedError{violationf("fix the store", "%s", problemText(err)), CauseStore}
+	for _, e := range entries {
+		if _, err := t.awaitValues(ctx, e.key, e.value); err != nil {
+			if err = t.explainFailedReadBack(anomaly, err); err != nil {
+				return wrapWithExampleName(e.name, err)
 			}
-			err = t.excuseIfKnown(anomaly, err)
-		}
-		if err != nil {
-			return wrapWithExampleName(e.name, err)
 		}
 	}
 
@@ -298,4 +290,23 @@ func (t *clientTester) putAndReadBack(
 		)
 	}
 	return nil
+}
+
+// explainFailedReadBack takes the error of a get after the acknowledged put of a special key or
+// value. changed is the anomaly if the get has shown other values.
+func (t *clientTester) explainFailedReadBack(changed string, err error) error {
+	anomaly := changed
+	if _, failed := errors.AsType[failedOpError](err); failed {
+		anomaly, err = property.UnreadableKey, wrapWithExampleName("the put was acknowledged", err)
+	} else if _, isWrong := errors.AsType[wrongValuesError](err); !isWrong {
+		return err
+	}
+
+	if t.isDescribed() {
+		remedy := `check the templates in "api". Cartwheel escapes variables only for URLs, JSON and forms, and not ` +
+			`for the syntax of the text around them. There, send base64($value) or base64($key), and read such a ` +
+			`value with a path like base64(value)`
+		err = blamedError{violationf(remedy, "%s", problemText(err)), CauseDescriptionOrStore}
+	}
+	return t.excuseIfKnown(anomaly, err)
 }
