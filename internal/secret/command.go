@@ -24,14 +24,14 @@ func programNamePattern(names string) *regexp.Regexp {
 }
 
 var (
-	redis = &passwordFlagProgram{
-		names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a",
-		beforePassword: regexp.MustCompile(`(?i) (auth|auth-pass \S+|requirepass|masterauth)$`),
-	}
 	// For these programs, what follows -u is not USER:PASSWORD.
 	nonLoginUFlagPrograms = &passwordFlagProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
 	knownPrograms         = []*passwordFlagProgram{
-		redis, nonLoginUFlagPrograms,
+		nonLoginUFlagPrograms,
+		{
+			names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a",
+			beforePassword: regexp.MustCompile(`(?i) auth( \S+)?$`),
+		},
 		{
 			names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), passwordFlag: "-p",
 			attached: true,
@@ -41,6 +41,7 @@ var (
 		{names: programNamePattern(`sqlcmd|bcp|tsql|mosquitto_[ps]ub|aql|asadm|asinfo`), passwordFlag: "-P"},
 		{names: programNamePattern(`ldap[a-z]+`), passwordFlag: "-w"},
 		{names: programNamePattern(`swift`), passwordFlag: "-K"},
+		{names: programNamePattern(`influx`), beforePassword: regexp.MustCompile(` -t$`)},
 		{
 			names: programNamePattern(`garage`), passwordFlag: "-s",
 			beforePassword: regexp.MustCompile(` key import .*\bGK\w+$`),
@@ -70,8 +71,9 @@ var (
 // scriptNestingMax limits how deep scripts within scripts are searched.
 const scriptNestingMax = 4
 
-// findInCommand returns the secrets in each word of a command.
-func findInCommand(words []string, depth int) [][]secretSpan {
+// findInCommand returns the secrets in each word of a command. mayBeProse is set if the words only
+// may be a command, as in a line of output or in an argument with spaces.
+func findInCommand(words []string, depth int, mayBeProse bool) [][]secretSpan {
 	all := make([][]secretSpan, len(words))
 	current, hasShell, remote := &passwordFlagProgram{}, false, false
 	arguments := 0 // the index of the current program's first one
@@ -84,8 +86,7 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 			all[i] = []secretSpan{{from, len(word), name}}
 			continue
 		}
-		followsAuthAndUser := current == redis && i+1 == len(words) && i >= 2 && strings.EqualFold(words[i-2], "auth")
-		if followsAuthAndUser || current.takesPasswordAfter(words[arguments:i]) && !anotherFlag.MatchString(word) {
+		if current.takesPasswordAfter(words[arguments:i]) && !anotherFlag.MatchString(word) {
 			all[i] = []secretSpan{{to: len(word)}}
 			continue
 		}
@@ -96,7 +97,8 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 			all[i] = findInText(word)
 		}
 		if several { // it may be a command line; matches of findInText take precedence
-			all[i] = append(all[i], slices.DeleteFunc(findInScript(word, depth+1), func(s secretSpan) bool {
+			inScript := findInScript(word, depth+1, mayBeProse || !script)
+			all[i] = append(all[i], slices.DeleteFunc(inScript, func(s secretSpan) bool {
 				return slices.ContainsFunc(all[i], s.overlaps)
 			})...)
 		}
@@ -106,6 +108,14 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 		for _, p := range knownPrograms {
 			if p != current && p.names.MatchString(program) {
 				current, arguments = p, i+1
+			}
+		}
+
+		isProgram := arguments == i+1 || shellNames.MatchString(program) || script && several
+		if len(all[i]) == 0 && !isProgram {
+			before := append(slices.Clip(words[:max(0, i-1)]), previous)
+			if from := findAfterKeyword(before, word, mayBeProse); from >= 0 {
+				all[i] = []secretSpan{{from: from, to: len(word)}}
 			}
 		}
 	}
@@ -142,13 +152,13 @@ func findInFlagValue(p *passwordFlagProgram, previous, word string) (from int, n
 }
 
 // findInScript returns the secrets in a shell script. They include the quoting within them.
-func findInScript(script string, depth int) (all []secretSpan) {
+func findInScript(script string, depth int, mayBeProse bool) (all []secretSpan) {
 	for _, command := range splitScript(script) {
 		words := make([]string, len(command))
 		for i, w := range command {
 			words[i] = string(w.text)
 		}
-		for i, spans := range findInCommand(words, depth) {
+		for i, spans := range findInCommand(words, depth, mayBeProse) {
 			for _, s := range spans {
 				at := command[i].offsets
 				if s.from < s.to && !variablePattern.MatchString(words[i][s.from:s.to]) {

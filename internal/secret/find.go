@@ -20,8 +20,8 @@ func (s secretSpan) overlaps(o secretSpan) bool { return s.from < o.to && o.from
 const (
 	certainSecretName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|bearer|jwt|` +
 		`credentials?|authorization|cookie|(?:api|access|private|account|master)[_-]?key|` +
-		`(?:require|ssh|store|key)pass|masterauth))`
-	ambiguousSecretName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z](?:Pass|Pw)`
+		`[a-z](?:pass|auth)))`
+	ambiguousSecretName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z]Pw`
 	anySecretName       = `(?:` + certainSecretName + `|` + ambiguousSecretName + `)`
 )
 
@@ -29,7 +29,7 @@ var (
 	strongNamePattern = regexp.MustCompile(`^` + certainSecretName + `$`)
 	secretNamePattern = regexp.MustCompile(`^` + anySecretName + `$`)
 	// harmlessNamePattern matches names that only locate or configure a secret, and keys of data.
-	harmlessNamePattern = regexp.MustCompile(`(?i)^(no|skip|ask)[_-]|` +
+	harmlessNamePattern = regexp.MustCompile(`(?i)^(no|skip|ask)([_-]|auth$|pass$)|bypass$|` +
 		`(file|path|dir|env|stdin|encryption|method|mode|type|plugin|policy|length|timeout)$|` +
 		`(sort|primary|partition|shard|routing|public|hash|range|row)[_.-]key$`)
 	keywordPattern = regexp.MustCompile(`(?i)^(true|false|on|off|yes|no|none|null|bearer|basic|)$`)

@@ -9,6 +9,8 @@ import (
 // This file finds secrets in what programs print: errors, logs and the traces of scripts. Such text
 // has the syntaxes of settings and commands, but also prose and the keys of data.
 
+const nameCharacters = "abcdefghijklmnopqrstuvwxyz0123456789_.-"
+
 var (
 	// nameHints has a part of each name of a secret.
 	nameHints = []string{
@@ -16,10 +18,8 @@ var (
 		"_key", "-key", "apikey", "accesskey", "privatekey", "accountkey", "masterkey",
 	}
 	// phraseHints has what precedes a secret without "=" or ":".
-	phraseHints = []string{
-		"bearer ", "identified ", "password '", "requirepass", "masterauth", "secret key", "api key", "private key",
-	}
-	flagStart = regexp.MustCompile(`[ '"]--?[A-Za-z]`)
+	phraseHints = []string{"bearer ", "identified ", "secret key", "api key", "private key"}
+	flagStart   = regexp.MustCompile(`[ '"]--?[A-Za-z]`)
 	// listSyntax turns a list of arguments, as in Python or JSON, into words at the same offsets.
 	listSyntax = strings.NewReplacer(`[`, ` `, `]`, ` `, `,`, ` `, `'`, ` `, `"`, ` `, `\`, ` `)
 
@@ -66,8 +66,10 @@ func findInOutput(text string) (all []secretSpan) {
 // findInLine returns the secrets in one line of output.
 func findInLine(line string) []secretSpan {
 	hasFlag := strings.Contains(line, "-") && flagStart.MatchString(line)
-	isCommand := hasFlag || strings.HasPrefix(line, "+") // as "sh -x" prints it
-	if !isCommand && !mayHaveLogin(line) && !mayNameSecret(strings.ToLower(line)) {
+	isTraced := strings.HasPrefix(line, "+") // as "sh -x" prints it
+	isCommand, lower := hasFlag || isTraced, strings.ToLower(line)
+	hasKeyword := mayHaveKeyword(lower)
+	if !isCommand && !hasKeyword && !mayHaveLogin(line) && !mayNameSecret(lower) {
 		return nil
 	}
 
@@ -78,10 +80,15 @@ func findInLine(line string) []secretSpan {
 		spans = append(spans, secretSpan{from: m[2], to: m[3]})
 	}
 	if isCommand {
-		spans = append(spans, findInScript(literal, 0)...)
+		spans = append(spans, findInScript(literal, 0, !isTraced)...)
+	}
+	if hasKeyword {
+		spans = append(spans, slices.DeleteFunc(findAfterKeywordsInLine(literal), func(s secretSpan) bool {
+			return slices.ContainsFunc(spans, s.overlaps)
+		})...)
 	}
 	if strings.Contains(line, `'-`) || strings.Contains(line, `"-`) {
-		spans = append(spans, findInScript(listSyntax.Replace(literal), 0)...)
+		spans = append(spans, findInScript(listSyntax.Replace(literal), 0, true)...)
 	}
 
 	var all []secretSpan
@@ -108,7 +115,7 @@ func findInLine(line string) []secretSpan {
 func mayNameSecret(line string) bool {
 	for _, hint := range nameHints {
 		for _, rest, ok := strings.Cut(line, hint); ok; _, rest, ok = strings.Cut(rest, hint) {
-			after := strings.TrimLeft(strings.TrimLeft(rest, "abcdefghijklmnopqrstuvwxyz0123456789_.-"), "\\\"' \t")
+			after := strings.TrimLeft(strings.TrimLeft(rest, nameCharacters), "\\\"' \t")
 			if after != "" && strings.Contains("=:>", after[:1]) {
 				return true
 			}

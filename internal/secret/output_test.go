@@ -30,6 +30,13 @@ func TestUnknownSecretsInOutputAreMasked(t *testing.T) {
 		"rpc_secret = \"#\"\nport = 1",
 		"Secret key: #",
 		"Set-Cookie: #",
+		"sentinel auth-pass main #",
+		"primaryauth #\nport 1",
+		"12:00:01 applying tls-key-file-pass # to n1",
+		"ERR in CONFIG SET primaryauth #",
+		"user copier on ># ~* +@all",
+		"+ valkey-cli ACL SETUSER copier on >#",
+		`got "AUTH" "copier" "#"`,
 	} {
 		for _, value := range []string{"Tr0ub4dor", "4f9a0c_e1-Z"} {
 			got := Set{}.Mask(strings.ReplaceAll(text, "#", value))
@@ -68,6 +75,12 @@ func TestOrdinaryOutputIsNotMasked(t *testing.T) {
 		"export CARTWHEEL_SECRET_PASSWORD=... CARTWHEEL_SECRET_TOKEN=...",
 		"--set 'password=${CARTWHEEL_SECRET_PASSWORD}'",
 		"+ mkdir -p /data",
+		"NOAUTH Authentication required.",
+		"WRONGPASS invalid username-password pair or user is disabled.",
+		"ERR AUTH <password> called without any password configured",
+		"authentication failed for n1, try --help",
+		"to pass the check, use --settle; pass 3 of 5 passed in 1.5s",
+		"authenticated 10.0.0.2:7000 with PasswordAuthenticator",
 	} {
 		if got := (Set{}).Mask(text); got != text {
 			t.Errorf("got  %s\nwant %s", got, text)

@@ -102,10 +102,10 @@ func (s Set) replaceWithReferences(label, text string, spans []secretSpan) strin
 
 // findInSetting returns the secrets in the value of a setting.
 func findInSetting(name, value string) []secretSpan {
-	if isSecretName(name) {
+	if isSecretName(name) || isLoginKeyword(name) && !ordinaryValue.MatchString(value) {
 		return []secretSpan{{0, len(value), name}}
 	}
-	return findInCommand([]string{blankPlaceholders(value)}, 0)[0]
+	return findInCommand([]string{blankPlaceholders(value)}, 0, false)[0]
 }
 
 // ExtractFromSetting adds the secrets of a setting, and returns its value with references in their
@@ -117,7 +117,7 @@ func (s Set) ExtractFromSetting(name, value string) string {
 // ExtractFromScript adds the secrets of a shell script or command line, and returns it with
 // references in their place.
 func (s Set) ExtractFromScript(label, script string) string {
-	return s.replaceWithReferences(label, script, findInScript(blankPlaceholders(script), 0))
+	return s.replaceWithReferences(label, script, findInScript(blankPlaceholders(script), 0, false))
 }
 
 // Command adds the secrets of a command, and returns its words with references in their place. An
@@ -128,7 +128,7 @@ func (s Set) Command(label string, words []string) []string {
 		out[i] = blankPlaceholders(word)
 	}
 
-	for i, spans := range findInCommand(out, 0) {
+	for i, spans := range findInCommand(out, 0, false) {
 		out[i] = s.replaceWithReferences(label, words[i], spans)
 	}
 
@@ -177,7 +177,7 @@ func RedactSetting(name, value string) string {
 // RedactScript returns a shell script or command line with "***" in place of its secrets.
 // References stay, because a shell can resolve them.
 func RedactScript(script string) string {
-	spans := findInScript(blankPlaceholders(script), 0)
+	spans := findInScript(blankPlaceholders(script), 0, false)
 	return replaceSecrets(script, spans, func(string, string) string { return stars })
 }
 

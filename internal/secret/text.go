@@ -29,7 +29,8 @@ var delimitedPatterns = []*regexp.Regexp{
 	regexp.MustCompile(`jdbc:oracle:\w+:[^\s/@]+/()(.+)@`),
 	// SQL and CQL
 	regexp.MustCompile(`(?i)\b(?:identified (?:with \w+ )?by|password) +()'((?:''|\\.|[^'])+)'`),
-	regexp.MustCompile(`(?m)^[ \t]*(requirepass|masterauth)[ \t]+(.+)`), // redis.conf
+	// a directive such as requirepass, as in redis.conf
+	regexp.MustCompile(`(?m)^[ \t]*([a-z][a-z-]*(?:auth|pass))[ \t]+(["'].+|\S+)[ \t]*(?:\s#.*)?\r?$`),
 	regexp.MustCompile(`<(` + anySecretName + `)>([^<]+)</`),
 	// JSON within a JSON string
 	regexp.MustCompile(`\\"(` + anySecretName + `)\\": *\\"(.*?)\\" *[,}]`),
