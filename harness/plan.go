@@ -190,6 +190,8 @@ type Abilities struct {
 	Rewrites bool `json:"rewrites,omitempty"`
 	// despite Contexts, a delete sends none, and removes whatever the key holds when it arrives
 	BlindDeletes bool `json:"blind_deletes,omitempty"`
+	// despite Contexts, a put that has none may replace whatever the key holds when it arrives
+	Overwrites bool `json:"overwrites,omitempty"`
 }
 
 // A Skip is a group of faults that was skipped because the cluster or the target does not support

@@ -28,7 +28,7 @@ var (
 		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners", "fields",
 	}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
-	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects", "decrements", "rewrites"}
+	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects", "decrements", "rewrites", "overwrites"}
 )
 
 // wrongFieldAdvice says what to write in place of the wrong fields that clients often use.
@@ -243,6 +243,7 @@ func parseGreeting(text string, mask func(string) string) (able harness.Abilitie
 			o.readField("collects", want, &able.CollectsTombstones),
 			o.readField("decrements", want, &able.Decrements),
 			o.readField("rewrites", want, &able.Rewrites),
+			o.readField("overwrites", want, &able.Overwrites),
 		)
 	}
 	if err != nil {

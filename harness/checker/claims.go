@@ -44,6 +44,7 @@ type Claims struct {
 	MayApplyTwice bool
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
+	Overwrites   bool // see [finding.Terms]
 	// NeverRepairs and RecoveryTime mean the same as in [finding.Terms].
 	NeverRepairs bool
 	RecoveryTime time.Duration
@@ -90,7 +91,7 @@ var _ termsAware = (*index.Checker)(nil)
 func (c Claims) terms() finding.Terms {
 	return finding.Terms{
 		Forbids: c.Forbids, NoAntiEntropy: c.NoAntiEntropy, CollectsTombstones: c.CollectsTombstones,
-		MayApplyTwice: c.MayApplyTwice, ThroughNodes: c.ThroughNodes,
+		MayApplyTwice: c.MayApplyTwice, ThroughNodes: c.ThroughNodes, Overwrites: c.Overwrites,
 		NeverRepairs: c.NeverRepairs, RecoveryTime: c.RecoveryTime,
 	}
 }

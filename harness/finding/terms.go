@@ -15,6 +15,8 @@ type Terms struct {
 	CollectsTombstones bool
 	// MayApplyTwice is set if the store may apply an indeterminate write twice.
 	MayApplyTwice bool
+	// Overwrites is set if a put without a context may replace values that its client has not seen.
+	Overwrites bool
 	// ThroughNodes says that final reads are client reads through each node, not reads of a node's
 	// own copy. A write then counts as lost only if no node shows it, and a key is reported as
 	// lost, stale or divergent, but not as two of them.

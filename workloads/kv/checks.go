@@ -145,7 +145,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 
 	claims := checker.Claims{
 		Mode: checker.Sloppy, MayApplyTwice: t.MayApplyTwice, CollectsTombstones: t.CollectsTombstones,
-		ThroughNodes: true,
+		ThroughNodes: true, Overwrites: t.Overwrites,
 		NeverRepairs: t.Repair == harness.RepairNever, RecoveryTime: uptime.AllowedRecoveryTime(t.TimeLimits),
 	}
 	all = index.Share(checker.Under(claims, all...)...)

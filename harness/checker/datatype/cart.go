@@ -205,7 +205,7 @@ func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e
 	switch {
 	case c.final[e]:
 		t.survivors++
-	case removed || c.wasCartDeletedAfter(&c.Writes[add]):
+	case removed || c.wasCartDeletedAfter(&c.Writes[add]) || c.Writes[add].MayBeOverwritten:
 		t.removed++
 	case !c.allFinalReadsOK:
 		t.unread++

@@ -116,7 +116,7 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 			ackedAt:   timeline.Forever,
 			failed:    !w.Effective(),
 		}
-		if w.Acked() && !k.IsLostWithDisks(w) {
+		if w.Acked() && !k.IsLostWithDisks(w) && !w.MayBeOverwritten {
 			inc.ackedAt = k.Times[w.Done]
 		}
 		n.increments, n.writes = append(n.increments, inc), append(n.writes, i)

@@ -27,6 +27,11 @@ func (x *Index) withTerms(t finding.Terms) Index {
 		})
 		view.Keys = b.keys
 	}
+	if t.Overwrites {
+		keys := make([]*Key, len(view.Keys))
+		forEachKeyInParallel(view.Keys, func(i int, k *Key) { keys[i] = k.WithOverwrites() })
+		view.Keys = keys
+	}
 	return view
 }
 

@@ -121,6 +121,8 @@ type Write struct {
 	Incomplete     bool   // part of its causal past is unknown
 	TombstoneKnown bool   // it is a delete whose tombstone could be identified
 	Covered        Vector // the write itself and all that it supersedes
+
+	MayBeOverwritten bool // by a put that has not seen it, see [Key.WithOverwrites]
 }
 
 // An Answer is a successful response to a read or a write.

@@ -33,6 +33,9 @@ func (s *copySamples) computeCausalOrder(ctx context.Context, h []harness.Op) {
 
 	s.causalWritesByIndex = make(map[int]*index.Write)
 	for _, k := range x.Keys {
+		if s.terms.Overwrites {
+			k = k.WithOverwrites()
+		}
 		for i := range k.Writes {
 			s.causalWritesByIndex[h[k.Writes[i].Inv].Index] = &k.Writes[i]
 		}
@@ -56,7 +59,7 @@ func (s *copySamples) mayReplace(by, w *operation, at time.Duration) bool {
 	switch {
 	case by.inv.Time > at:
 		return false
-	case !s.keepsSiblings(), by.isDelete() && len(by.inv.Context) == 0:
+	case !s.keepsSiblings(), (by.isDelete() || s.terms.Overwrites) && len(by.inv.Context) == 0:
 		return by.end >= w.inv.Time || s.mayEarlierWriteWin(at) ||
 			s.hadScriptFault(by.inv.Time, by.end) || s.hadScriptFault(w.inv.Time, w.end)
 	}

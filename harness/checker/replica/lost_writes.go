@@ -120,13 +120,17 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			t.partlyReplicated)
 		figures["half_written"] = float64(t.partlyReplicated)
 	}
-	return c.WithCases(t.acked).Finding(checked, t.doubts(x), figures)
+	if t.overwritten > 0 {
+		checked += fmt.Sprintf(", %d replaced by puts without a context", t.overwritten)
+	}
+	return c.WithCases(t.acked-t.overwritten).Finding(checked, t.doubts(x), figures)
 }
 
 // lossCounts counts acknowledged writes, and those that were excused or could not be checked.
 type lossCounts struct {
 	acked, open, unread, moving int
 	lostWithDisks               int // lost together with the disks of its whole quorum
+	overwritten                 int // by a put without a context, as the store states
 	// On only some replicas, because a node failed before handing it off and there is no
 	// anti-entropy.
 	partlyReplicated int
@@ -187,7 +191,10 @@ func findLosses(k causalAdapter, t *lossCounts) (losses []Loss) {
 			}
 		case !isRead:
 			t.unread++
-		case k.readsWhere(state.Reads, w, undecided) != nil:
+		case k.readsWhere(state.Reads, w, undecided) == nil:
+		case w.MayBeOverwritten:
+			t.overwritten++
+		default:
 			t.open++
 		}
 	}

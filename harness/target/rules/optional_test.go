@@ -131,8 +131,8 @@ func TestOddStores(t *testing.T) {
 		{"minimum-ttl", Claims{}, "skipped", ttl, "the TTL must be 10 s"},
 		{"other-names", Claims{}, "skipped", "owners", "7f3a"},
 		{oddity: "obsolete-fail"},
-		{"obsolete-info", Claims{}, "skipped", blindPutRule, `"value":"b"}` + "\n" + `< {"kind": "info"`},
-		{"obsolete-applied", Claims{}, "broken", blindPutRule, "was answered fail"},
+		{"obsolete-info", Claims{}, "skipped", unseenValueRule, `"value":"b"}` + "\n" + `< {"kind": "info"`},
+		{"obsolete-applied", Claims{}, "broken", unseenValueRule, "was answered fail"},
 	} {
 		t.Run(c.oddity+" "+c.outcome, func(t *testing.T) {
 			t.Parallel()

@@ -137,7 +137,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 		all = append(all, rule{clusterRule, []string{harness.Get, harness.Put}, checkCluster})
 	}
 	if t.abilities.Contexts && !t.claims.DiscardsSiblings {
-		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPutKeepsSibling})
+		all = append(all, rule{unseenValueRule, []string{harness.Get, harness.Put}, checkPutKeepsUnseenValue})
 	}
 	if t.isDescribed() {
 		all = t.withDescriptionRules(all)

@@ -67,7 +67,7 @@ func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) 
 		manyOperations: time.Second,
 	}
 	all, left := results(t, patient, tried, o)
-	all = slices.DeleteFunc(all, func(r Result) bool { return r.OK && r.Rule == blindPutRule })
+	all = slices.DeleteFunc(all, func(r Result) bool { return r.OK && r.Rule == unseenValueRule })
 	for _, r := range all {
 		switch {
 		case r.Skipped:

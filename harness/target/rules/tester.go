@@ -140,6 +140,7 @@ func (e failedOpError) Unwrap() error { return e.error }
 type wrongValuesError struct {
 	error
 	values []string
+	token  []byte
 }
 
 func (w wrongValuesError) Unwrap() error { return w.error }
@@ -194,7 +195,7 @@ func (t *clientTester) pollForValues(ctx context.Context, do opExecutor, key str
 		if ctx.Err() != nil || time.Since(began) > t.limits.writeVisible {
 			return nil, wrongValuesError{violationf(
 				`answer a get with "siblings":[{"value":...}], and with none for a missing key`,
-				"a get of %q showed %s, want %s", key, formatValues(values), formatValues(want)), values}
+				"a get of %q showed %s, want %s", key, formatValues(values), formatValues(want)), values, got.Token}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,23 +71,35 @@ func (t *clientTester) explainDroppedWrite(anomaly string, err error) error {
 	return t.excuseIfKnown(anomaly, err)
 }
 
-const blindPutRule = "keeps a value that a put has not seen"
+const unseenValueRule = "keeps a value that a put has not seen"
 
-// checkBlindPutKeepsSibling checks a second put without a context. A store with contexts must keep
-// the first value as a sibling, or refuse the put as obsolete.
-func checkBlindPutKeepsSibling(ctx context.Context, t *clientTester) error {
-	key, _, err := t.putFreshKey(ctx)
+// checkPutKeepsUnseenValue checks a put without a context, or with an old one if the store
+// overwrites otherwise. A store with contexts must keep the other value as a sibling, or refuse the
+// put as obsolete.
+func checkPutKeepsUnseenValue(ctx context.Context, t *clientTester) error {
+	key, unseenClock, err := t.putFreshKey(ctx)
 	if err != nil {
 		return err
 	}
 
-	want := []string{"a", "b"}
-	err = t.put(ctx, key, "b", nil)
+	put, unseen, oldContext := "a put without a context", "a", []byte(nil)
+	if t.abilities.Overwrites {
+		put, unseen, oldContext = "a put with an old context", "a2", unseenClock
+		if err = t.put(ctx, key, unseen, oldContext); err == nil {
+			unseenClock, err = t.awaitValues(ctx, key, unseen)
+		}
+		if err != nil {
+			return t.explainDroppedWrite("lost-write", err)
+		}
+	}
+
+	want := []string{unseen, "b"}
+	err = t.put(ctx, key, "b", oldContext)
 	switch e := (failedOpError{}); {
 	case errors.As(err, &e) && e.definite:
-		want = []string{"a"}
+		want = []string{unseen}
 	case errors.As(err, &e):
-		return skipError("a put without a context was answered info. If the store has refused it as " +
+		return skipError(put + " was answered info. If the store has refused it as " +
 			"obsolete before any replica took it, answer fail")
 	case err != nil:
 		return err
@@ -97,11 +110,11 @@ func checkBlindPutKeepsSibling(ctx context.Context, t *clientTester) error {
 	}
 	if len(want) == 1 {
 		return violationf("answer fail only if the put certainly has no effect",
-			"a put without a context was answered fail, but then %s", problemText(err))
+			"%s was answered fail, but then %s", put, problemText(err))
 	}
 
-	const remedy = `pass "context" to the store unchanged, and omit it if the request has none`
-	problem := "a put without a context did not keep the value that it had not seen: " + problemText(err)
+	remedy := `pass "context" to the store unchanged, and omit it if the request has none`
+	problem := put + " did not keep the value that it had not seen: " + problemText(err)
 	wrong, _ := errors.AsType[wrongValuesError](err)
 	survivors := slices.Compact(wrong.values)
 	if len(survivors) != 1 || !slices.Contains(want, survivors[0]) {
@@ -109,11 +122,24 @@ func checkBlindPutKeepsSibling(ctx context.Context, t *clientTester) error {
 	}
 
 	// A client program can cause the same loss: it may fetch a context, or return only one sibling.
-	err = violationf(remedy+"; return all siblings", "%s.\n%s", problem, collision.Explanation)
-	if t.claims.BuiltIn != nil {
-		err = blamedError{violationf("give each put a counter of its own", "%s", problemText(err)), CauseStore}
+	anomaly, cause, remedy := "lost-write", CauseStore, remedy+"; return all siblings"
+	builtInRemedy := "fix the store"
+	switch {
+	case bytes.Equal(wrong.token, unseenClock):
+		anomaly, builtInRemedy = collision.Kind, "give each put a counter of its own"
+		problem += ".\n" + collision.Explanation
+	case survivors[0] == "b" && !t.abilities.Overwrites:
+		const byDesign = "if such a put replaces all values by design, "
+		remedy += "; " + byDesign + `greet with "overwrites":true`
+		if t.isDescribed() {
+			cause, builtInRemedy = CauseDescriptionOrStore, byDesign+`add "overwrites: true" to "api"`
+		}
 	}
-	return t.excuseIfKnown(collision.Kind, err)
+
+	if t.claims.BuiltIn == nil {
+		return t.excuseIfKnown(anomaly, violationf(remedy, "%s", problem))
+	}
+	return t.excuseIfKnown(anomaly, blamedError{violationf(builtInRemedy, "%s", problem), cause})
 }
 
 func checkDelete(ctx context.Context, t *clientTester) error {

@@ -34,7 +34,8 @@ func Separate(
 		Under(finding.Terms) harness.Checker
 	})
 
-	f := batch.Check(ctx, checker.Under(finding.Terms{CollectsTombstones: t.CollectsTombstones}), h)
+	terms := finding.Terms{CollectsTombstones: t.CollectsTombstones, Overwrites: t.Overwrites}
+	f := batch.Check(ctx, checker.Under(terms), h)
 	if f.Checker = checkerName; f.Verdict != harness.Invalid {
 		return f, nil
 	}
@@ -50,11 +51,16 @@ type collisions struct {
 }
 
 func (c *collisions) check(ctx context.Context, x *index.Index) harness.Finding {
+	blindPutsDiffer := false
+	for k := range x.AllKeys() {
+		blindPutsDiffer = blindPutsDiffer || ctx.Err() == nil && givesBlindPutsDistinctClocks(k)
+	}
+
 	for _, s := range []scope{perKey, perNode} {
 		var e evidence
 		for k := range x.AllKeys() {
 			if ctx.Err() == nil {
-				e.add(assignDots(k, s), s)
+				e.add(assignDots(k, s, blindPutsDiffer), s)
 			}
 		}
 		if !e.showsCollisions() {
@@ -63,7 +69,7 @@ func (c *collisions) check(ctx context.Context, x *index.Index) harness.Finding 
 
 		for k := range x.AllKeys() {
 			if ctx.Err() == nil {
-				c.add(assignDots(k, s), s)
+				c.add(assignDots(k, s, blindPutsDiffer), s)
 			}
 		}
 		break

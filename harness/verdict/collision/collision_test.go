@@ -31,6 +31,7 @@ type store struct {
 	dotted     bool // each put gets a counter of its own
 	oneCounter bool // a version is a single number
 	lastWins   bool // of two equal clocks
+	overwrites bool // a put without a context replaces all versions, and no client sends one
 	deletes    bool // clients also delete
 	dropsOneIn int  // an unrelated defect
 
@@ -66,7 +67,7 @@ func (s *store) put(op harness.Op) {
 	isObsolete := func(v version) bool { return covers(put.clock, v.clock) }
 	if s.dotted {
 		put.clock[op.Node] = s.puts
-		isObsolete = func(v version) bool { return context[v.node] >= v.clock[v.node] }
+		isObsolete = func(v version) bool { return s.overwrites || context[v.node] >= v.clock[v.node] }
 	}
 	if !slices.ContainsFunc(s.versions[op.Key], func(v version) bool {
 		return covers(v.clock, put.clock) && (!s.lastWins || !isObsolete(v))
@@ -107,6 +108,9 @@ func (s *store) record(seed uint64) (h []harness.Op) {
 		if read := last[op.Process]; read.F == harness.Get {
 			op.F, op.Key, op.Value, op.Context = harness.Put, read.Key, fmt.Sprint("v", i), read.Token
 		}
+		if s.overwrites {
+			op.Context = nil
+		}
 		if s.deletes && op.Context != nil && i%15 == 0 {
 			op.F, op.Value = harness.Delete, ""
 		}
@@ -128,6 +132,7 @@ func TestCollisionsAreToldFromOtherLostWrites(t *testing.T) {
 		"dotted":              {store{dotted: true}, ""},
 		"dotted, drops a few": {store{dotted: true, dropsOneIn: 100}, "lost-write"},
 		"dotted, drops half":  {store{dotted: true, dropsOneIn: 2}, "lost-write"},
+		"dotted, overwrites":  {store{dotted: true, overwrites: true}, "lost-write"},
 		"plain":               {store{}, "clock-collision"},
 		"plain, last wins":    {store{lastWins: true}, "clock-collision"},
 		"plain, with deletes": {store{deletes: true}, "clock-collision"},

@@ -28,7 +28,35 @@ type clockedKey struct {
 	writes map[dot][]*index.Write
 }
 
-func assignDots(k *index.Key, s scope) clockedKey {
+// givesBlindPutsDistinctClocks reports whether two puts without a context went through one node, and
+// were each read alone with another clock. If one has replaced the other, it was no collision.
+func givesBlindPutsDistinctClocks(k *index.Key) bool {
+	if len(k.Deletes) > 0 { // a store may continue the clock of a tombstone
+		return false
+	}
+
+	firstRead := map[harness.NodeID]*index.Answer{}
+	for i := range k.Answers {
+		a := &k.Answers[i]
+		shown := k.ObservedWrites(a)
+		if a.Write != index.None || a.Token == 0 || len(shown) != 1 || shown[0] < 0 {
+			continue
+		}
+
+		put := k.Lines[k.Writes[shown[0]].Inv]
+		switch first := firstRead[put.Node]; {
+		case len(put.Context) > 0:
+		case first == nil:
+			firstRead[put.Node] = a
+		case first.Set != a.Set && first.Token != a.Token:
+			return true
+		}
+	}
+	return false
+}
+
+// assignDots makes no rivals of puts without a context if blindPutsDiffer is set.
+func assignDots(k *index.Key, s scope, blindPutsDiffer bool) clockedKey {
 	c := clockedKey{Key: k, dots: make([]dot, len(k.Writes)), writes: map[dot][]*index.Write{}}
 	clocks := make([]map[harness.NodeID]int, len(k.Writes))
 	for i := range k.Writes {
@@ -47,7 +75,7 @@ func assignDots(k *index.Key, s scope) clockedKey {
 		clocks[i][coordinator]++
 
 		c.dots[i] = dot{coordinator, clocks[i][coordinator]}
-		if w.Effective() {
+		if w.Effective() && (w.From != index.None || !blindPutsDiffer) {
 			c.writes[c.dots[i]] = append(c.writes[c.dots[i]], w)
 		}
 	}

@@ -50,7 +50,7 @@ var (
 	functionNames = []string{
 		harness.Get, harness.Put, harness.Delete, harness.GetLocal, harness.Owners, harness.PutTTL, harness.Scan,
 	}
-	apiFields    = slices.Concat(functionNames, []string{"proto", "empty-context", "doubles", "collects"})
+	apiFields    = slices.Concat(functionNames, []string{"proto", "empty-context", "doubles", "collects", "overwrites"})
 	commonFields = []string{"call", "body", "headers", "ok", "failed"}
 	readFields   = []string{"not-found", "ambiguous", "value", "siblings", "tombstone", "context", "clock", "separator"}
 )
@@ -124,6 +124,7 @@ func parseDescription(n *yamlfile.Node, o Options) (*description, error) {
 
 	d.abilities.Contexts = n.Find("get.context") != nil || n.Find("get.clock") != nil
 	d.abilities.MayApplyTwice = p.parseBool(n.Values["doubles"])
+	d.abilities.Overwrites = p.parseBool(n.Values["overwrites"])
 	d.abilities.CollectsTombstones = p.parseBool(n.Values["collects"]) || n.Find("get.tombstone") == nil
 
 	for _, name := range functionNames {
