@@ -104,7 +104,10 @@ func (c *attachedCluster) startRelay(ctx context.Context, r *runningCluster) (er
 	if !need {
 		return nil
 	}
-	if c.relay, err = r.factory.startRelay(ctx, c.nodes, c.commonNetwork); err != nil {
+	if c.relay, err = r.factory.startRelay(ctx, c.nodes, c.commonNetwork); errors.Is(err, errPortNotPublished) {
+		c.relay, err = r.factory.startRelay(ctx, c.nodes, c.commonNetwork)
+	}
+	if err != nil {
 		return err
 	}
 

@@ -91,10 +91,7 @@ func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) 
 			CapDrop:     []string{"ALL"},
 			CapAdd:      []string{"NET_RAW", "SETGID"},
 			SecurityOpt: []string{"no-new-privileges"},
-			Mounts: []mount.Mount{{
-				Type: mount.TypeVolume, Source: p.containerName(self, "capture"), Target: captureDir,
-				VolumeOptions: &mount.VolumeOptions{Labels: p.volumeLabels(self)},
-			}},
+			Mounts:      []mount.Mount{p.volumeMount(self.node, "capture", captureDir)},
 			LogConfig: container.LogConfig{
 				Type:   "json-file",
 				Config: map[string]string{"max-size": "1m", "max-file": "1"},

@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/containerd/errdefs"
+	"github.com/distribution/reference"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/filters"
 	"github.com/docker/docker/api/types/image"
@@ -68,5 +68,8 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 }
 
 // isTagOfKind reports whether name is a tag that cartwheel gives to images of this kind. Labels are
-// not enough, because derived images inherit them.
-func isTagOfKind(name, kind string) bool { return strings.HasPrefix(name, "cartwheel-"+kind+":") }
+// not enough, because derived images inherit them. Podman lists a tag with its registry.
+func isTagOfKind(name, kind string) bool {
+	ref, err := reference.ParseNormalizedNamed(name)
+	return err == nil && reference.FamiliarName(ref) == "cartwheel-"+kind
+}

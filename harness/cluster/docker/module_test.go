@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -22,9 +23,10 @@ func serveModule(t *testing.T, path string) {
 	var archive bytes.Buffer
 	w := zip.NewWriter(&archive)
 	for name, text := range map[string]string{
-		"go.mod":      string(mod),
-		"shop.go":     "package shop\n",
-		"cmd/main.go": "package main\n\nfunc main() {}\n",
+		"go.mod":       string(mod),
+		"shop.go":      "package shop\n",
+		"cmd/main.go":  "package main\n\nfunc main() { needsHTTP2() }\n",
+		"cmd/http2.go": "//go:build http2legacy\n\npackage main\n\nfunc needsHTTP2() {}\n",
 	} {
 		f, err := w.Create(path + "@v1.2.3/" + name)
 		if err == nil {
@@ -49,6 +51,17 @@ func serveModule(t *testing.T, path string) {
 	t.Setenv("GONOSUMDB", "a.example")
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GOFLAGS", "-modcacherw") // or the folder cannot be removed
+}
+
+// The module hides a name from Go 1.27 as golang.org/x/net v0.54.0 does.
+func TestModuleIsBuiltWithTheHTTP2OfItsRelease_Slow(t *testing.T) {
+	serveModule(t, "a.example/shop")
+	for _, tags := range []string{"", "other"} {
+		m := Module{Package: "a.example/shop/cmd", Version: "v1.2", Tags: tags}
+		if _, version, err := m.compile(t.Context(), runtime.GOARCH); err != nil || version != "1.2.3" {
+			t.Errorf("tags %q: got version %q and %v, want 1.2.3", tags, version, err)
+		}
+	}
 }
 
 func TestModuleIsBuiltOnce(t *testing.T) {

@@ -15,10 +15,12 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
+	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 	"github.com/docker/docker/pkg/stdcopy"
 	"github.com/docker/go-connections/nat"
@@ -88,6 +90,7 @@ type podFactory struct {
 	leaveStoreStopped      bool                // startPod leaves the store's container stopped
 	clientsConnectDirectly bool                // clients use the nodes' own addresses
 	usesLoopDevices        bool                // data volumes are on loop devices, see power.go
+	publishWait            time.Duration       // for a port to be published; default [defaultPublishWait]
 	disks                  *loopDisks
 	unrunnableHealthChecks []string // services whose health check cannot run
 }
@@ -134,7 +137,12 @@ func (p *podFactory) peerAddress(m peer) string {
 func (p *podFactory) startPods(ctx context.Context) (map[harness.NodeID]*pod, string, error) {
 	members := p.peerAddresses()
 	return p.startEachPeer(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
-		return p.forNode(self.node).startPod(ctx, self, p.storeCommand(self.node, maps.Clone(members)))
+		own, command := p.forNode(self.node), p.storeCommand(self.node, maps.Clone(members))
+		nodePod, backend, err := own.startPod(ctx, self, command)
+		if errors.Is(err, errPortNotPublished) {
+			return own.startPod(ctx, self, command)
+		}
+		return nodePod, backend, err
 	})
 }
 
@@ -188,7 +196,7 @@ func disconnectPods(pods map[harness.NodeID]*pod) {
 }
 
 // startPod starts one pod. The store's container is created while the host container starts, and is
-// started only after the rules are installed.
+// started only after the rules are installed. After [errPortNotPublished] it can be called again.
 func (p *podFactory) startPod(
 	ctx context.Context, self peer, command []string,
 ) (nodePod *pod, backend string, err error) {
@@ -228,7 +236,12 @@ func (p *podFactory) startPod(
 		return err
 	})
 
-	if err := eg.Wait(); err != nil {
+	if err := eg.Wait(); errors.Is(err, errPortNotPublished) {
+		if id := nodePod.storeContainer(); id != "" {
+			removeContainer(ctx, p.cli, id)
+		}
+		return nil, "", errors.Join(err, engineObject{id: nodePod.host, role: "host"}.removeContainer(ctx, p.cli))
+	} else if err != nil {
 		return nil, "", err
 	}
 	if p.leaveStoreStopped || p.opts.Project != nil || p.opts.restartsOnStartupExit() {
@@ -416,6 +429,9 @@ func (p *podFactory) createContainer(
 			return "", err
 		}
 	}
+	if err := p.createVolumes(ctx, s.host.Mounts); err != nil {
+		return "", err
+	}
 
 	labels := maps.Clone(p.labels)
 	maps.Copy(labels, s.config.Labels)
@@ -434,6 +450,23 @@ func (p *podFactory) createContainer(
 	return id, nil
 }
 
+// createVolumes creates the run's own volumes among some mounts, unless they exist. Podman would
+// create them without their labels, by which they are found and removed.
+func (p *podFactory) createVolumes(ctx context.Context, mounts []mount.Mount) error {
+	for _, m := range mounts {
+		if m.VolumeOptions == nil || m.VolumeOptions.Labels[labelNode] == "" {
+			continue
+		}
+		if err := callWithoutCancel(ctx, func(ctx context.Context) error {
+			_, err := p.cli.VolumeCreate(ctx, volume.CreateOptions{Name: m.Source, Labels: m.VolumeOptions.Labels})
+			return err
+		}); err != nil {
+			return fmt.Errorf("create volume %s: %w", m.Source, err)
+		}
+	}
+	return nil
+}
+
 func (p *podFactory) startContainer(ctx context.Context, id string) error {
 	return startContainer(ctx, p.cli, id)
 }
@@ -446,35 +479,21 @@ func startContainer(ctx context.Context, cli *client.Client, id string) error {
 }
 
 // recordEndpoints notes where this machine reaches the store's ports.
-func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) error {
-	state, err := p.cli.ContainerInspect(ctx, nodePod.host)
-	if err != nil {
-		return fmt.Errorf("inspect host container: %w", err)
-	}
-
-	at := func(port int) (string, error) {
-		if port == 0 {
-			return "", nil
+func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) (err error) {
+	ports := slices.DeleteFunc([]int{nodePod.port(), p.opts.AdminPort}, func(port int) bool { return port == 0 })
+	addresses := map[int]string{}
+	if p.clientsConnectDirectly {
+		for _, port := range ports {
+			addresses[port] = net.JoinHostPort(nodePod.IP().String(), strconv.Itoa(port))
 		}
-		if p.clientsConnectDirectly {
-			return net.JoinHostPort(nodePod.IP().String(), strconv.Itoa(port)), nil
-		}
-		if state.NetworkSettings != nil {
-			for _, b := range state.NetworkSettings.Ports[tcpPort(port)] {
-				if b.HostPort != "" {
-					return net.JoinHostPort(p.opts.Bind, b.HostPort), nil
-				}
-			}
-		}
-		return "", fmt.Errorf("the engine has not published port %d", port)
+	} else if addresses, err = p.awaitPublishedPorts(ctx, nodePod.host, ports); err != nil {
+		return err
 	}
 
 	now := *nodePod.Location.Load()
-	var cerr, aerr error
-	now.Endpoint, cerr = at(nodePod.port())
-	now.Admin, aerr = at(p.opts.AdminPort)
+	now.Endpoint, now.Admin = addresses[nodePod.port()], addresses[p.opts.AdminPort]
 	nodePod.Location.Store(&now)
-	return errors.Join(cerr, aerr)
+	return nil
 }
 
 // logTailLines is how many log lines are shown to explain why a store is not running.

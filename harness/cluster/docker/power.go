@@ -130,7 +130,7 @@ func (r *Report) checkPowerLossSupport(ctx context.Context, cli *client.Client, 
 	r.addCheck("power loss", LevelOK, "ext4 on a loop device can be shut down", "")
 }
 
-// volumeMount mounts one of a node's volumes. The engine creates it if it is not there.
+// volumeMount mounts one of a node's volumes. createContainer creates it if it is not there.
 func (p *podFactory) volumeMount(n harness.NodeID, name, at string) mount.Mount {
 	self := peer{node: n}
 	return mount.Mount{

@@ -38,13 +38,16 @@ for backend in nft legacy; do
 done
 exit 1`
 
-// startRelay makes a relay for the nodes on a network.
+// startRelay makes a relay for the nodes on a network. After [errPortNotPublished] it can be called
+// again.
 func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, networkID string) (*relay, error) {
 	created := &relay{publishedAddresses: map[harness.NodeID]string{}, nodes: nodes}
 	s := p.toolboxSpec("bridge") // the nodes' network may be internal, and cannot publish ports then
 	s.host.Sysctls = map[string]string{"net.ipv4.ip_forward": "1"}
 	s.config.ExposedPorts, s.host.PortBindings = nat.PortSet{}, nat.PortMap{}
+	var ports []int
 	for i := range nodes {
+		ports = append(ports, firstRelayPort+i)
 		s.config.ExposedPorts[tcpPort(firstRelayPort+i)] = struct{}{}
 		s.host.PortBindings[tcpPort(firstRelayPort+i)] = []nat.PortBinding{{HostIP: p.opts.Bind}}
 	}
@@ -77,14 +80,17 @@ func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, net
 		}
 	}
 
+	if !created.address.IsValid() {
+		return nil, errors.New("relay: it shares no network with the nodes")
+	}
+
+	published, err := p.awaitPublishedPorts(ctx, created.id, ports)
+	if err != nil {
+		removeContainer(ctx, p.cli, created.id)
+		return nil, fmt.Errorf("relay: %w", err)
+	}
 	for i, n := range nodes {
-		for _, at := range inspected.ports[firstRelayPort+i] {
-			created.publishedAddresses[n] = at.String()
-		}
-		if created.publishedAddresses[n] == "" || !created.address.IsValid() {
-			return nil, errors.New("relay: the engine has not published its ports, " +
-				"or it shares no network with the nodes")
-		}
+		created.publishedAddresses[n] = published[ports[i]]
 	}
 	return created, nil
 }
