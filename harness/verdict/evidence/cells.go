@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/calls"
@@ -149,9 +150,24 @@ func nameNodes(nodes, cluster []harness.NodeID) string {
 	return strings.ReplaceAll(story.Nodes(nodes), ",", "")
 }
 
-func describeHeal(f harness.Fault) string {
+// describeHeal says what was true when the heal of a fault ended. That of a kill ends only when the
+// run stops waiting for the nodes, which may have crashed again by then.
+func describeHeal(record harness.FaultRecord, incidents []crash.Incident) string {
+	f, e := record.Fault, record.Evidence
+	crashed := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
+		return !slices.ContainsFunc(incidents, func(in crash.Incident) bool {
+			return in.Node == n && (in.Type == crash.Exit || in.Type == crash.Fatal) &&
+				in.At > e.Injected && in.At-in.Lag <= e.Healed
+		})
+	})
+	isDown := slices.ContainsFunc(e.Probes, func(p harness.Probe) bool { return p.When == "after" && p.Want && !p.Got })
+
 	nodes := cmp.Or(story.Nodes(f.Nodes), "the nodes")
 	switch {
+	case f.Does(harness.KillsNodes) && len(crashed) > 0:
+		return story.Nodes(crashed) + " had crashed after the restart"
+	case f.Does(harness.KillsNodes) && isDown:
+		return "the run stopped waiting for the restart of " + nodes
 	case f.Does(harness.KillsNodes):
 		return nodes + " had restarted"
 	case f.Does(harness.FreezesNodes):

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/history/calls"
 	"cartwheel/harness/history/timeline"
 )
@@ -41,6 +42,7 @@ type row struct {
 // of the anomalies' keys and operations.
 func AddTables(res harness.Result, h []harness.Op) {
 	var all []calls.Call
+	var incidents []crash.Incident
 	for _, f := range res.Findings {
 		for i := range f.Anomalies {
 			if f.Anomalies[i].Table != nil {
@@ -48,8 +50,9 @@ func AddTables(res harness.Result, h []harness.Op) {
 			}
 			if all == nil {
 				all = slices.DeleteFunc(calls.FromHistory(h), func(c calls.Call) bool { return !isRequest(c.Inv) })
+				incidents, _ = crash.Incidents(h) // the checker of crashes reports the error
 			}
-			f.Anomalies[i].Table = newTable(f.Anomalies[i], all, res)
+			f.Anomalies[i].Table = newTable(f.Anomalies[i], all, incidents, res)
 		}
 	}
 }
@@ -62,7 +65,9 @@ type builder struct {
 }
 
 // newTable returns nil if the anomaly has neither requests nor faults, as a crash may.
-func newTable(a harness.Anomaly, all []calls.Call, res harness.Result) *harness.EvidenceTable {
+func newTable(
+	a harness.Anomaly, all []calls.Call, incidents []crash.Incident, res harness.Result,
+) *harness.EvidenceTable {
 	b, lines := builder{Anomaly: a}, a.Ops
 	if len(lines) == 0 {
 		lines = a.Core
@@ -83,7 +88,7 @@ func newTable(a harness.Anomaly, all []calls.Call, res harness.Result) *harness.
 	for _, c := range b.competingWrites() {
 		rows = append(rows, b.requestRow(c, competing))
 	}
-	if rows = append(rows, b.faultRows(res.Faults)...); len(rows) == 0 {
+	if rows = append(rows, b.faultRows(res.Faults, incidents)...); len(rows) == 0 {
 		return nil
 	}
 
@@ -242,7 +247,7 @@ func (b builder) countAnswerChanges(read calls.Call) int {
 
 // faultRows returns the start and the end of each fault that the checker suspects, or that was
 // active between the anomaly's operations.
-func (b builder) faultRows(faults []harness.FaultRecord) (rows []row) {
+func (b builder) faultRows(faults []harness.FaultRecord, incidents []crash.Incident) (rows []row) {
 	for _, f := range faults {
 		began, healed := f.Evidence.Began(), cmp.Or(f.Evidence.Healed, timeline.Forever)
 		isBetween := len(b.named) > 0 && began <= b.endOfEvidence() && healed >= b.named[0].Inv.Time
@@ -270,7 +275,7 @@ func (b builder) faultRows(faults []harness.FaultRecord) (rows []row) {
 		start.Took = healed - began
 		end := row{
 			importance: min(start.importance, supporting), Fault: f.Fault.ID, Start: healed,
-			What: describeHeal(f.Fault),
+			What: describeHeal(f, incidents),
 		}
 		rows = append(rows, start, end)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/verdict/evidence"
 )
 
@@ -194,5 +195,35 @@ func TestTableKeepsTheRoundsOfFinalReadsApart(t *testing.T) {
 	}
 	if diff := cmp.Diff([]string{"n2: a", "n3: b", "n1 n2: b", "n3: c"}, got); diff != "" {
 		t.Errorf("rows (-want +got):\n%s", diff)
+	}
+}
+
+func TestTableSaysIfARestartedNodeWasDownAgain(t *testing.T) {
+	for _, c := range []struct {
+		node       harness.NodeID
+		exitsAfter time.Duration // the kill
+		serves     bool
+		want       string
+	}{
+		{"n1", time.Second / 4, true, "n1 had crashed after the restart"},
+		{"n1", time.Second, true, "n1 had restarted"},
+		{"n2", time.Second / 4, true, "n1 had restarted"},
+		{"n2", time.Second / 4, false, "the run stopped waiting for the restart of n1"},
+	} {
+		var s script
+		lost := s.put("a")
+		s.kill()
+		s.faults[0].Evidence.Probes = []harness.Probe{{When: "after", Want: true, Got: c.serves}}
+		exit := crash.Incident{Type: crash.Exit, At: s.now + c.exitsAfter}
+		missed := s.get()
+		for _, line := range crash.HistoryLines(c.node, crash.NodeObservation{}, []crash.Incident{exit}) {
+			line.Index = len(s.lines)
+			s.lines = append(s.lines, line)
+		}
+
+		got := strings.Join(evidence.Explain(s.withTable(harness.Anomaly{Ops: []int{lost, missed}})), "\n")
+		if !strings.Contains(got, c.want) {
+			t.Errorf("%+v: got\n%s", c, got)
+		}
 	}
 }
