@@ -54,6 +54,7 @@ jobs:
       - name: build the store
         run: [[.]]
 [[- end]]
+      # A private copy of cartwheel must share its action: see docs/guides/CI.md in its manual.
       - uses: OWNER/cartwheel@main # change this to the location of cartwheel's repository
         with:
           start: cartwheel
