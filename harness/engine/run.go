@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/optional"
 	"cartwheel/harness/report"
@@ -139,8 +140,18 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 			err = storeerror.MarkMismatch(err)
 		}
 	}
+	if err != nil && len(res.AllDoubts) > 0 && res.AllDoubts[0].Kind == doubt.NotStarted {
+		err = NotStartedError{err}
+	}
 	return res, err
 }
+
+// A NotStartedError is that of a run whose verdict is unknown because its store never served. The
+// harness has not failed.
+type NotStartedError struct{ error }
+
+// Unwrap returns the cause.
+func (e NotStartedError) Unwrap() error { return e.error }
 
 // NotStartedResult returns the result of a run that did not start.
 func NotStartedResult(err error) (harness.Result, error) {

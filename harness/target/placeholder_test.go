@@ -16,3 +16,12 @@ func TestPlaceholderIsRefusedInAnyForm(t *testing.T) {
 		}
 	}
 }
+
+func TestFieldWithoutItsPlaceholderNeedsAValue(t *testing.T) {
+	for _, line := range []string{"promises:   # a comment", `promises: ""`, "data:"} {
+		_, err := parseTargetFile("t.yaml", t.TempDir(), "", []byte("name: kv\n"+line+"\nport: 1\nclient: ./c\n"))
+		if err == nil || !strings.Contains(err.Error(), "line 2: ") || !strings.Contains(err.Error(), "has no value") {
+			t.Errorf("%s: got %v, want a refusal of line 2", line, err)
+		}
+	}
+}

@@ -64,8 +64,8 @@ With only COMMAND and --at, the check begins at once, without waiting for the st
 A rule can also be broken by the store itself. The check then prints an entry for the list of known
 failures, which hunts read too. With that entry the rule counts as accepted.
 
-Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
-the address of the store.`,
+Exit codes: 0 the client follows all rules, 1 it violates one, 2 the store did not start to serve,
+254 wrong usage, or nothing listens at the address in --at.`,
 		Example: `  cartwheel client check
   cartwheel client check --target s3 --nodes-at n1=127.0.0.1:9000
   cartwheel client check ./client.py --at n1=127.0.0.1:6379

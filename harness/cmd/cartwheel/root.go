@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/launch"
@@ -96,6 +97,8 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitUsage
 	case ctx.Err() != nil && a.verdict == harness.Unknown:
 		return exitUnknown // interrupted, as the user wanted
+	case errors.As(err, new(engine.NotStartedError)) && !errors.Is(err, docker.ErrNoEngine):
+		return exitUnknown
 	case err != nil:
 		return exitFailed
 	case a.verdict == harness.Unknown:

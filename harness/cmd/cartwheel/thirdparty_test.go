@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -93,6 +95,33 @@ func TestPublishedFindingsHaveARun(t *testing.T) {
 				strings.Count(stderr, "\n") > 2 {
 				t.Errorf("%s %s: got exit code %d; want %d and only the unknown cluster reported:\n%s",
 					s.Name, p.Test, code, exitUsage, stderr)
+			}
+		}
+	}
+}
+
+func TestStoreThatNeverServesIsUnknown(t *testing.T) {
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusUnauthorized)
+	}))
+	defer refusing.Close()
+	closed := httptest.NewServer(nil)
+	closed.Close()
+
+	enterSubfolder(t, map[string]string{"cartwheel.yaml": `name: s
+port: 1
+protocol: http
+api:
+  get: {call: GET /$key, value: $body}
+  put: {call: PUT /$key, body: $value}
+`})
+	for node, commands := range map[*httptest.Server][]string{
+		refusing: {"test", "hunt --seeds 1"}, closed: {"test", "hunt --seeds 1", "client check"},
+	} {
+		for _, command := range commands {
+			args := strings.Fields(command + " --startup 200ms --nodes-at n1=" + node.Listener.Addr().String())
+			if code, _, stderr := cartwheel(nil, args...); code != exitUnknown {
+				t.Errorf("%s: got exit code %d, want %d\n%s", command, code, exitUnknown, stderr)
 			}
 		}
 	}

@@ -2,10 +2,7 @@ package endtoend
 
 import "testing"
 
-const (
-	testCompose = testStandIn + " --compose . "
-	failed      = 255
-)
+const testCompose = testStandIn + " --compose . "
 
 func TestComposeRolesAreObserved(t *testing.T) {
 	p := newProject(t, map[string]string{"compose.yaml": `
@@ -49,7 +46,7 @@ func TestComposeStartEndsAtItsDeadline(t *testing.T) {
     ports: ["8000"]
     depends_on: {job: {condition: service_completed_successfully}}
 `})
-	p.expect(failed, testCompose+"--startup 2s", "service job: after 2s (--startup)")
+	p.expect(unknown, testCompose+"--startup 2s", "service job: after 2s (--startup)")
 }
 
 // The client reports a missing keyspace until cqlsh has run in the node.

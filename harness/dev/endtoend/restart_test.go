@@ -39,6 +39,6 @@ command: [sh, -c, '[ -f /data/tried ] && exec store; true >/data/tried; python3 
 `
 	p := newProject(t, map[string]string{"once.yaml": file, "again.yaml": file + "restart: on-failure\n"})
 
-	p.expect(failed, testStandIn+" --target once.yaml", "the store ended with status 1")
+	p.expect(unknown, testStandIn+" --target once.yaml", "the store ended with status 1")
 	p.expect(valid, testStandIn+" --target again.yaml")
 }

@@ -46,5 +46,5 @@ func TestSecuredEtcd(t *testing.T) {
 	if out := p.expect(valid, test+"open-sesame"); strings.Contains(out, "open-sesame") {
 		t.Errorf("the password was printed:\n%s", out)
 	}
-	p.expect(255, test+"not-the-one", "authentication failed", "Check the settings user")
+	p.expect(unknown, test+"not-the-one", "authentication failed", "Check the settings user")
 }
