@@ -11,8 +11,9 @@ import (
 
 var (
 	loginKeyword = regexp.MustCompile(`(?i)^[a-z_.-]*(?:auth|pass)[a-z_.-]*$|^auth2$`)
-	// passwordKeyword matches the keywords after which even an ordinary word is a password.
-	passwordKeyword = regexp.MustCompile(`(?i)(?:auth2?|pass|passw(?:or)?d)$`)
+	// passwordKeyword matches the keywords after which even an ordinary word is a password. A mere
+	// auth or pass is usually English or a subcommand, as in "etcdctl auth enable".
+	passwordKeyword = regexp.MustCompile(`^(?:AUTH|PASS|PASSWORD)$|(?i:auth2|.(?:auth|pass|passw(?:or)?d))$`)
 	// ordinaryValue matches short texts, words, names in camel case, numbers, paths and syntax.
 	ordinaryValue = regexp.MustCompile(`^(?:(?:[a-z]+|[A-Z]+|(?:[A-Z][a-z]+)+)(?:$|[-_/'.,:;!?)]+))+$|` +
 		`^[\d.:,/-]+[a-zµ]{0,2}[.,:;)]*$|^[-/(\[{<` + "`" + `]|^\./|^.{0,5}$|^\W*$|^[\w.-]+=[^=]`)
@@ -47,7 +48,7 @@ func findAfterKeyword(before []string, word string, mayBeProse bool) (from int) 
 	case !isLoginKeyword(back(1)) && !strings.HasPrefix(back(2), "auth"):
 	case anotherFlag.MatchString(word) || !letterOrDigit.MatchString(word):
 	case isLoginKeyword(back(1)):
-		isPassword := passwordKeyword.MatchString(back(1)) && (!mayBeProse || back(2) == "set")
+		isPassword := passwordKeyword.MatchString(before[len(before)-1]) && (!mayBeProse || back(2) == "set")
 		if isPassword || !ordinaryValue.MatchString(word) {
 			return 0
 		}

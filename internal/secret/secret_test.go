@@ -68,6 +68,8 @@ var commands = map[string]string{
 	"cqlsh|-u|me|-p|abc":                                           "cqlsh|-u|me|-p|#",
 
 	"c|--keyspace|ks|--keys=9|--monkey|m|-p|7000|-a|x":       "",
+	"sh|-c|etcdctl auth enable; etcdctl user passwd root":    "",
+	"we|do|not|pass|this|password|check":                     "",
 	"./auth.sh|n1|--auth-provider|ldap|auth|curl|db":         "",
 	"sh|-c|echo 'the auth service is up'; influx -type flux": "",
 	"c|--password-file|/run/pw|--no-auth|--verbose":          "",
