@@ -86,10 +86,15 @@ func attachFaultsToAnomalies(res harness.Result, h []harness.Op) {
 			if len(a.Ops) > 0 && a.Faults == nil {
 				a.Faults = faultsActiveDuring(spans, res.Faults, replicasAndCoordinators(*a, h))
 			}
-			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name || a.At != 0
+			proved := isProvedByItsOps(f, *a) || a.At != 0
 			cause.SetNearAndLaterFaults(a, spans, proved, faults, uptime.AllowedRecoveryTime(res.Plan.Terms.TimeLimits))
 		}
 	}
+}
+
+// isProvedByItsOps reports whether an anomaly was a violation when its last operation ended.
+func isProvedByItsOps(f harness.Finding, a harness.Anomaly) bool {
+	return cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name
 }
 
 // replicasAndCoordinators returns the replicas of an anomaly's key, together with the nodes that

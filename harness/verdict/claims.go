@@ -41,8 +41,8 @@ func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 			all[i].Outcome = harness.ClaimNotChecked
 			all[i].Detail = "nothing in the run could have violated it: raise --time"
 		}
-		// An episode ends with its faults, before a key can be written that they have not disturbed.
-		if c.Name == finalstate.UndisturbedConvergence && res.Plan.Episode != "" {
+		// An episode ends with its faults, so they may excuse all its cases whatever the store does.
+		if res.Plan.Episode != "" && (len(c.Exempt) > 0 || c.Name == finalstate.UndisturbedConvergence) {
 			all[i].Unexercised = all[i].Outcome == harness.ClaimNotChecked
 		}
 	}

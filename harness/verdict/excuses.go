@@ -91,7 +91,7 @@ func excuseEffectsOfFailedFaults(res harness.Result, h *batch.History) {
 				return spans[line].To >= r.Evidence.FailedAt && (f.Checker != crash.Name || r.Fault.Affects(nodes[line]))
 			}
 			excuse(&res.Findings[i], doubt.FaultNotVerified, why, func(a harness.Anomaly) bool {
-				return len(a.Ops) == 0 || slices.ContainsFunc(a.Ops, follows)
+				return len(a.Ops) == 0 || !isProvedByItsOps(f, a) || slices.ContainsFunc(a.Ops, follows)
 			})
 		}
 	}

@@ -94,7 +94,8 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 	synctest.Test(t, func(t *testing.T) {
 		store := &replicatedStore{
 			replicaDesign: c.replicaDesign, data: data, started: time.Now(),
-			rand: runner.RandomStream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
+			takesProbes: c.declared == harness.RepairNever, // its load may last longer
+			rand:        runner.RandomStream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
 		}
 		described := thirdparty.Store{Name: "fake", Protocol: thirdparty.NewDriverProtocol(terms.Abilities, store.open)}
 		described.Repair = func(map[string]string) thirdparty.Hook {

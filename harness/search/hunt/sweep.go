@@ -190,13 +190,16 @@ func (p *planner) nodeDownRound(f namedFault, turn int) round {
 	return r
 }
 
-// nodesToKillInTurn returns the nodes that each need a round of their own, because a run kills only
+// nodesToKillInTurn returns the nodes that still need a round of their own, because a run kills only
 // one node of a store without a disk.
 func (p *planner) nodesToKillInTurn() []harness.NodeID {
 	if !p.offer.Diskless || p.runsOnlyEpisodes() || !slices.Contains(expandFaultChoices(p.offer.Faults), killOne) {
 		return nil
 	}
-	return p.offer.DataNodeNames
+	return filter(p.offer.DataNodeNames, func(n harness.NodeID) bool {
+		row := result.SituationRowName(killSituation(n))
+		return !slices.ContainsFunc(p.log, func(e *logEntry) bool { return slices.Contains(e.Summary.Tried, row) })
+	})
 }
 
 // killRound returns a round that kills a certain node of the usual cluster.

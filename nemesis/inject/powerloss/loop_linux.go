@@ -17,8 +17,8 @@ import (
 const (
 	diskBytes       = 64 << 30 // the image is sparse
 	loopMajor       = 7
-	attachTriesMax  = 20 // concurrent runs compete for free devices
-	unmountTimeout  = 20 * time.Second
+	attachTriesMax  = 20               // concurrent runs compete for free devices
+	unmountTimeout  = 90 * time.Second // see [loopDevice.awaitUnmounted]
 	unmountInterval = 5 * time.Millisecond
 )
 
@@ -143,14 +143,17 @@ func (d loopDevice) shutDown(dir string) error {
 }
 
 // awaitUnmounted waits until no mount is left. Until then a new one would share the file system that
-// was shut down.
+// was shut down. A new mount namespace has a copy of each mount of the engine, and unmounts reach that
+// copy only if the engine's mounts are shared. So any container that is being started, and any
+// "docker cp", keeps the disk mounted until it has changed its root. A busy machine stretches that.
 func (d loopDevice) awaitUnmounted() error {
 	for begun := time.Now(); time.Since(begun) < unmountTimeout; time.Sleep(unmountInterval) {
 		if _, err := os.Stat("/sys/fs/ext4/" + filepath.Base(string(d))); err != nil {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s is still mounted: does a container of yours mount Docker's folders?", d)
+	return fmt.Errorf("%s is still mounted: the machine is overloaded, or a container or a sandbox "+
+		"has a copy of Docker's mounts", d)
 }
 
 // requestCounts are the requests that a device has completed.
