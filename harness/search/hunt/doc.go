@@ -57,7 +57,7 @@
 // because it was selected for failing. A replay that passed counts only if it could have failed:
 // the same check came to a decision, its faults were verified, and it had enough successful writes.
 //
-// simulation_test.go measures how often these rules are wrong, and docs/reference/EVIDENCE.md has
+// simulation_test.go measures how often these rules are wrong, and docs/dev/HUNTS.md has
 // the results. A new rule must improve those simulated hunts, or come with a test of a real case.
 //
 // # Extending the search
