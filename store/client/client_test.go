@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"cartwheel/store"
+	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
 
@@ -51,7 +52,8 @@ func connReturning(err error) *fakeConn {
 	return &fakeConn{f: func(context.Context, any, any) error { return err }}
 }
 
-func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
+func TestAnotherAddressIsTriedOnlyIfNothingWasDone(t *testing.T) {
+	refusal := func(err error) error { return rpc.Encode(err, "") }
 	unsent := statusError(t, codes.Unavailable, "NOT_SENT", "true")
 	for _, c := range []struct {
 		name    string
@@ -61,6 +63,10 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 	}{
 		{"the first answers", []error{nil, nil}, []int{1, 0}, store.OutcomeOK},
 		{"the first was not reached", []error{unsent, nil}, []int{1, 1}, store.OutcomeOK},
+		{"the first is no member", []error{refusal(store.ErrNotMember), nil}, []int{1, 1}, store.OutcomeOK},
+		{"the first is closing", []error{refusal(store.ErrClosed), nil}, []int{1, 1}, store.OutcomeOK},
+		{"the first is overloaded", []error{refusal(store.ErrOverloaded), nil}, []int{1, 1}, store.OutcomeOK},
+		{"the first has an old layout", []error{refusal(store.ErrWrongRing), nil}, []int{1, 1}, store.OutcomeOK},
 		{"nobody was reached", []error{unsent, unsent}, []int{1, 1}, store.OutcomeNotWritten},
 		{
 			"the connection broke",
@@ -76,7 +82,7 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 		},
 		{
 			"refused",
-			[]error{statusError(t, codes.ResourceExhausted, "OVERLOADED", "true"), nil},
+			[]error{refusal(store.ErrTooLarge), nil},
 			[]int{1, 0},
 			store.OutcomeNotWritten,
 		},

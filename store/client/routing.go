@@ -174,23 +174,14 @@ func (c *Client) tryEndpoints(
 // recordAndShouldTryNext records how a node has answered, and reports whether to try the next.
 func (c *Client) recordAndShouldTryNext(e endpoint, r routingInfo, err error) (again bool) {
 	if e.id == "" {
-		return wasNeverSent(err) || isDrainingError(err)
+		return isRefusalOfOneNode(err)
 	}
 
 	silent := rpc.Unanswered(err)
 	if !errors.Is(err, context.Canceled) { // a canceled call tells nothing about the node
 		c.router.recordReachability(e.id, !silent)
 	}
-
-	switch {
-	case err == nil:
-		return false
-	case wasNeverSent(err), isStaleLayoutError(err), isDrainingError(err):
-		return true
-	case errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrOverloaded), errors.Is(err, store.ErrReadOnly):
-		return store.Definite(err)
-	}
-	return r.read && silent // reads change nothing
+	return isRefusalOfOneNode(err) || r.read && silent // reads change nothing
 }
 
 // isDefiniteQuorumFailure reports whether the request reached no quorum and certainly had no
@@ -199,10 +190,13 @@ func isDefiniteQuorumFailure(r routingInfo, err error) bool {
 	return errors.Is(err, store.ErrNoQuorum) && (r.read || store.Definite(err))
 }
 
-// isDrainingError reports whether a node refused the request because it is being drained.
-func isDrainingError(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDraining) }
-
-func wasNeverSent(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDown) }
+// isRefusalOfOneNode reports whether a request had no effect, for a reason that need not apply to
+// other nodes.
+func isRefusalOfOneNode(err error) bool {
+	return isStaleLayoutError(err) || store.Definite(err) && slices.ContainsFunc(
+		[]error{store.ErrDown, store.ErrDraining, store.ErrClosed, store.ErrOverloaded, store.ErrReadOnly},
+		func(refusal error) bool { return errors.Is(err, refusal) })
+}
 
 // isStaleLayoutError reports whether a node refused the request because the client's layout is
 // outdated.
