@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -156,16 +157,68 @@ func TestAuthorPoolHandsAnAuthorOutOnce(t *testing.T) {
 	}
 }
 
-func TestAuthorPoolIsLimited(t *testing.T) {
-	for _, dir := range []string{"", t.TempDir()} {
+// useAuthor does with a pool what a change of a value does. It reports whether it found an author.
+func useAuthor(pool authorPool, key store.Key) bool {
+	found := pool.take(key, anyAuthor).Made > 0
+	pool.keep(key, crdt.Author{Made: 1})
+	return found
+}
+
+func TestAuthorPoolKeepsTheAuthorsOfManyKeys_Slow(t *testing.T) {
+	for dir, keys := range map[string]int{"": 1_000_000, t.TempDir(): 10_100} {
 		pool := newAuthorPool(dir)
-		for i := range AuthorsMax + 1 {
-			pool.keep(store.Key(fmt.Sprint(i)), crdt.Author{Made: 1})
+		for i := range keys {
+			useAuthor(pool, store.Key(fmt.Sprint(i)))
 		}
-		pool.take("other", anyAuthor)
-		if got := pool.take("0", anyAuthor); got.Made > 0 {
-			t.Errorf("%T: got %v, want the first author to be forgotten", pool, got)
+		for i := 0; i < keys; i += 101 {
+			if !useAuthor(pool, store.Key(fmt.Sprint(i))) {
+				t.Fatalf("%T: got no author for key %d of %d, want the one that was kept", pool, i, keys)
+			}
 		}
+	}
+}
+
+func TestMemoryAuthorsForgetUnusedKeysFirst(t *testing.T) {
+	const limit, rounds = 1000, 10
+	pool, misses := newMemoryAuthors(limit), 0
+	for i := range rounds * limit {
+		useAuthor(pool, store.Key(fmt.Sprint(i)))
+		if !useAuthor(pool, "hot") {
+			misses++
+		}
+	}
+
+	// The hot key is at risk only at the moment when a generation begins, one time in a thousand.
+	if keys := len(pool.recent) + len(pool.earlier); keys != limit || misses > rounds/2 {
+		t.Errorf("got %d keys and %d new authors of the hot one, want %d and about 1", keys, misses, limit)
+	}
+	if useAuthor(pool, "0") {
+		t.Error("got an author of the first key, want it to be forgotten")
+	}
+}
+
+func TestFileAuthorsForgetUnusedKeysFirst(t *testing.T) {
+	pool := fileAuthors{dir: t.TempDir(), filesPerShardMax: 2}
+	shard, prefix := pool.locate("old")
+	var neighbors []store.Key
+	for i := 0; len(neighbors) < 2; i++ {
+		if other, _ := pool.locate(store.Key(fmt.Sprint(i))); other == shard {
+			neighbors = append(neighbors, store.Key(fmt.Sprint(i)))
+		}
+	}
+
+	useAuthor(pool, "old")
+	file := filepath.Join(shard, prefix+fmt.Sprintf(authorFileFormat, 0, 0, 1))
+	if err := os.Chtimes(file, time.Time{}, time.Unix(1, 0)); err != nil {
+		t.Fatal(err)
+	}
+	for _, key := range neighbors {
+		useAuthor(pool, key)
+	}
+
+	got := [3]bool{useAuthor(pool, neighbors[0]), useAuthor(pool, neighbors[1]), useAuthor(pool, "old")}
+	if want := [3]bool{true, true, false}; got != want {
+		t.Errorf("found authors of two new keys and an old one: got %v, want %v", got, want)
 	}
 }
 
