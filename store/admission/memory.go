@@ -31,6 +31,7 @@ type Memory struct {
 	collect    func()
 	now        func() time.Duration
 	reserved   atomic.Int64
+	uploads    uploads
 
 	seed  maphash.Seed
 	sizes [4096]atomic.Uint64 // 32 bits of a key's hash, then its size; a later key replaces it
@@ -45,6 +46,7 @@ func NewMemory(limitBytes int64, now func() time.Duration) *Memory {
 	return &Memory{
 		limitBytes: limitBytes, heapBytes: heapBytes, collect: runtime.GC, now: now,
 		seed: maphash.MakeSeed(), lock: make(chan struct{}, 1),
+		uploads: uploads{sizeBytesMax: limitBytes / uploadsShare},
 	}
 }
 

@@ -91,3 +91,35 @@ func TestMemoryRemembersTheLastSizeOfLargeKeys(t *testing.T) {
 		t.Errorf("after the key shrank: got %d, want 10", m.LastSize("large"))
 	}
 }
+
+func TestUploadsEvictTheOldest(t *testing.T) {
+	m := (&fakeHeap{}).memory() // 150 MiB for uploads
+	ended, stalled, slow, fast := m.BeginUpload(), m.BeginUpload(), m.BeginUpload(), m.BeginUpload()
+	wantEvicted := func(when string, want [4]bool) {
+		t.Helper()
+		var got [4]bool
+		for i, u := range []*Upload{ended, stalled, slow, fast} {
+			select {
+			case <-u.Evicted():
+				got[i] = true
+			default:
+			}
+		}
+		if got != want {
+			t.Errorf("%s: got the evictions %v, want %v", when, got, want)
+		}
+	}
+
+	ended.Received(100 * mebibyte)
+	ended.End()
+	stalled.Received(100 * mebibyte)
+	slow.Received(50 * mebibyte)
+	wantEvicted("at the limit", [4]bool{})
+
+	fast.Received(1)
+	stalled.Received(200 * mebibyte) // it has yet to notice
+	wantEvicted("beyond the limit", [4]bool{false, true, false, false})
+
+	fast.Received(200 * mebibyte)
+	wantEvicted("with one huge message", [4]bool{false, true, true, false})
+}

@@ -102,24 +102,64 @@ func TestLimitRequests(t *testing.T) {
 	}
 }
 
-func TestLimitRequestsRefusesBeforeTheMessageArrives(t *testing.T) {
-	_, address := startSizeServer(t, math.MaxInt64)
+// beginPut announces a request of some size, and returns when the connection has taken the first
+// sentBytes of it. The channel gets the headers of the reply, or nil after an error.
+func beginPut(t *testing.T, address string, size, sentBytes int) <-chan http.Header {
+	t.Helper()
 	body, sender := io.Pipe()
-	defer func() { _ = sender.Close() }()
-	go func() { _, _ = sender.Write(binary.BigEndian.AppendUint32([]byte{0}, 100_000_000)) }()
-
 	plain := &http.Transport{Protocols: &http.Protocols{}}
 	plain.Protocols.SetUnencryptedHTTP2(true)
-	defer plain.CloseIdleConnections()
-	c := http.Client{Transport: plain, Timeout: 30 * time.Second}
-	reply, err := c.Post("http://"+address+storepb.KV_Put_FullMethodName, "application/grpc", body)
+	t.Cleanup(func() {
+		_ = sender.Close()
+		plain.CloseIdleConnections()
+	})
+
+	headers := make(chan http.Header, 1)
+	go func() {
+		defer close(headers)
+		c := http.Client{Transport: plain, Timeout: 30 * time.Second}
+		if reply, err := c.Post("http://"+address+storepb.KV_Put_FullMethodName, "application/grpc", body); err == nil {
+			headers <- reply.Header
+			reply.Body.Close()
+		}
+	}()
+
+	// A write fails only if the server has answered already.
+	_, _ = sender.Write(append(binary.BigEndian.AppendUint32([]byte{0}, uint32(size)), make([]byte, sentBytes)...))
+	return headers
+}
+
+func wantRefusal(t *testing.T, reply http.Header, cause string) {
+	t.Helper()
+	message, outcome := reply.Get("Grpc-Message"), reply.Get(rpc.TrailerOutcome)
+	if !strings.Contains(message, cause) || outcome != "not-written" {
+		t.Errorf("got %q and the outcome %q, want a refusal with %q that is not-written", message, outcome, cause)
+	}
+}
+
+func TestLimitRequestsRefusesBeforeTheMessageArrives(t *testing.T) {
+	_, address := startSizeServer(t, math.MaxInt64)
+	wantRefusal(t, <-beginPut(t, address, 100_000_000, 0), "100000000 bytes")
+}
+
+func TestLimitRequestsServesOthersDuringSlowUploads(t *testing.T) {
+	const memoryBytes, size = 256 << 20, rpc.RequestSizeBytesMax
+	_, address := startSizeServer(t, memoryBytes)
+	conn, err := rpc.Dial(address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer reply.Body.Close()
+	defer conn.Close()
 
-	message, outcome := reply.Header.Get("Grpc-Message"), reply.Header.Get(rpc.TrailerOutcome)
-	if !strings.Contains(message, "100000000 bytes") || outcome != "not-written" {
-		t.Errorf("got %q and the outcome %q, want a refusal by length that is not-written", message, outcome)
+	// Each sends more than the flow control window, so the server has begun to read it.
+	var uploads []<-chan http.Header
+	for range memoryBytes / 4 / size * 5 / 4 {
+		uploads = append(uploads, beginPut(t, address, size, size-1))
 	}
+
+	put := &storepb.PutRequest{Value: make([]byte, store.ValueSizeBytesMax)}
+	if _, err := storepb.NewKVClient(conn).Put(t.Context(), put); err != nil {
+		t.Errorf("a put beside %d stalled uploads: got %v, want success", len(uploads), err)
+	}
+	wantRefusal(t, <-uploads[0], "too slowly")
 }
