@@ -46,10 +46,16 @@ type Status struct {
 	// Unconfirmed means that the node has started from a backup, or at a new address. It serves
 	// nothing until an intact member confirms its disk, or an operator keeps or discards its data.
 	Unconfirmed bool
+	// Conflict means that one of the node's first members belongs to another cluster, or was
+	// restored from another backup. The node serves nothing until that is corrected. Fault has the
+	// cause.
+	Conflict bool
 	// Cluster is the id of the node's cluster, or 0 if it has not joined one.
 	Cluster uint64
 	// Backups has the names of the backups of all data that are in the node's data directory.
 	Backups []string
+	// StoresBackupIDs is false for earlier releases, which ignore the id of a backup.
+	StoresBackupIDs bool
 }
 
 // PeerStatus is a node's view of another node.

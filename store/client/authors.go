@@ -63,7 +63,8 @@ func (c *Client) newAuthor() (crdt.Author, error) {
 // order of use without a list entry for each key.
 type memoryAuthors struct {
 	authorsMax int
-	// Keys are stored as hashes. A collision is harmless, because a value knows only its own authors.
+	// Keys are stored as hashes. A collision is harmless, because a value knows only its own
+	// authors.
 	seed maphash.Seed
 
 	mu sync.Mutex

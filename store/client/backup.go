@@ -11,9 +11,16 @@ import (
 
 // Backup makes the node copy all its data to a new directory on its own machine: backups/name in
 // its data directory. It returns the path. The call lasts as long as the copy, so use a long
-// timeout.
+// timeout. To back up a whole cluster, prefer [Admin.BackupWithID].
 func (a *Admin) Backup(ctx context.Context, name string) (dir string, sizeBytes int64, err error) {
-	reply, err := callAdmin(ctx, a, "backup", storepb.AdminClient.Backup, &storepb.BackupRequest{Name: name})
+	return a.BackupWithID(ctx, name, 0)
+}
+
+// BackupWithID is Backup for one member's part of a backup of the cluster. Choose a random id, and
+// pass it to all members: copies with different ids are not restored as one cluster. 0 is no id.
+// Use that unless all members have Status.StoresBackupIDs.
+func (a *Admin) BackupWithID(ctx context.Context, name string, id uint64) (dir string, sizeBytes int64, err error) {
+	reply, err := callAdmin(ctx, a, "backup", storepb.AdminClient.Backup, &storepb.BackupRequest{Name: name, Id: id})
 	return reply.GetDir(), int64(reply.GetBytes()), errorOfChange(err)
 }
 

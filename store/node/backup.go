@@ -16,11 +16,11 @@ import (
 var _ transport.Backuper = nodeInspector{}
 
 // Backup copies all data of the node while it serves.
-func (i nodeInspector) Backup(ctx context.Context, name string) (admin.Backup, error) {
+func (i nodeInspector) Backup(ctx context.Context, name string, id uint64) (admin.Backup, error) {
 	if err := i.requireDiskStorage(); err != nil {
 		return admin.Backup{}, err
 	}
-	b, err := i.n.disk.Backup(ctx, name)
+	b, err := i.n.disk.Backup(ctx, name, id)
 	if err == nil {
 		i.n.log.Info("made a backup", "dir", b.Dir, "bytes", b.SizeBytes)
 	}

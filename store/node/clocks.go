@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"time"
 
+	"cartwheel/store"
 	"cartwheel/store/clock"
 	"cartwheel/store/internal/skew"
 	"cartwheel/store/ring/transition"
@@ -12,6 +15,16 @@ import (
 // setClockWatcherMembers tells the clock watcher which nodes are members now.
 func (n *Node) setClockWatcherMembers(h transition.History) {
 	n.clocks.SetMembers(slices.DeleteFunc(memberIDs(h), h.Fenced))
+}
+
+// askForTime is a skew.PeerTimeFunc. It leaves peers that are down to the detector's probes, and
+// the detector does not learn of the result.
+func (n *Node) askForTime(ctx context.Context, peer store.NodeID) (time.Time, error) {
+	if !n.detector.Up(peer) {
+		return time.Time{}, fmt.Errorf("%s: %w", peer, store.ErrDown)
+	}
+	pong, err := n.ping(ctx, peer, true)
+	return pong.Wall, err
 }
 
 // A majorityBoundedClock returns the earlier of this node's time and the time that a majority of

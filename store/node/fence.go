@@ -53,8 +53,9 @@ func (n *Node) admitDisk(ctx context.Context, g membership.Guard, h transition.H
 		return n.disk.Fence(ctx, fmt.Errorf("%w, and %w", trust.ErrUnconfirmed, mismatch))
 	}
 
-	hasPeers := slices.ContainsFunc(h.Members(), func(m store.Member) bool { return m.ID != c.ID })
-	if !hasPeers && errors.Is(n.disk.Fenced(), trust.ErrUnconfirmed) { // nobody could confirm it
+	// A backup from before the cluster has grown knows no other member, but the settings may.
+	isAlone := !n.hasPeers(h) && c.N == 1 && len(c.Members) <= 1 && len(c.Seeds) == 0
+	if isAlone && errors.Is(n.disk.Fenced(), trust.ErrUnconfirmed) { // nobody could confirm it
 		return n.disk.Unfence(ctx)
 	}
 	return nil
@@ -62,8 +63,9 @@ func (n *Node) admitDisk(ctx context.Context, g membership.Guard, h transition.H
 
 // describeDisk returns what the node tells other nodes about its disk.
 func (n *Node) describeDisk() (d trust.PeerDisk) {
-	stamp := n.placement.Now().Stamp()
-	d.LayoutID = stamp.ID
+	h := n.placement.Now()
+	stamp := h.Stamp()
+	d.LayoutID, d.IsBlank = stamp.ID, n.isBlank(h)
 	if n.disk.Damage() == "" && n.disk.Stats().SetAside == 0 {
 		d.IntactAt = stamp.Number
 	}

@@ -253,8 +253,8 @@ func TestNewDisksKeepTheWritesThatTheyAcknowledged(t *testing.T) {
 	})
 }
 
-// The backup of n1 knows no other member, so n1 ends its refill before it hears of any.
-func TestNodeRestoredToAnEarlierLayoutIsRefilled(t *testing.T) {
+// The backup of n1 knows no other member, but its settings ask for three replicas.
+func TestBackupOfASingleMemberWaitsForTheGrownCluster(t *testing.T) {
 	withClusterOfNodes(t, three[:1], func(k *node.Config) { k.N = 1 }, func(t *testing.T, c *cluster) {
 		c.put("n1", "cart", "old", store.WriteOptions{})
 		earlier := c.snapshot("n1")
@@ -276,11 +276,17 @@ func TestNodeRestoredToAnEarlierLayoutIsRefilled(t *testing.T) {
 		c.stop("n2")
 		c.disks["n1"] = restoredDisk(t, earlier)
 		c.start("n1")
-		c.waitUntilSettled()
+		time.Sleep(time.Minute)
+		if got, err := c.client("n1").Get(t.Context(), "cart", strictRead); !errors.Is(err, store.ErrDown) {
+			t.Errorf("get through the backup: %q, %v; want ErrDown", values(got.Siblings), err)
+		}
 
 		c.start("n3")
 		c.wantNoQuorum("n3", "cart", strictRead) // before any gossip
 		time.Sleep(time.Minute)
+		if c.status("n1").Unconfirmed {
+			t.Error("n1 is unconfirmed, want n3 to have confirmed it")
+		}
 		c.wantNoQuorum("n3", "cart", strictRead)
 
 		c.start("n2")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -133,6 +134,8 @@ func (i nodeInspector) Status(context.Context) (admin.Status, error) {
 		WriteAge:    now - n.changes.last(),
 		Counters:    n.counters(),
 		Draining:    n.server.Draining(),
+
+		StoresBackupIDs: true,
 	}
 
 	if err := n.disk.Healthy(); err != nil {
@@ -147,6 +150,9 @@ func (i nodeInspector) Status(context.Context) (admin.Status, error) {
 	if fence := n.disk.Fenced(); fence != nil {
 		st.Unconfirmed = errors.Is(fence, trust.ErrUnconfirmed)
 		st.Fault, st.Fenced = fence.Error(), !st.Unconfirmed && !errors.Is(fence, trust.ErrDiscarded)
+	}
+	if cause := n.conflicts.cause(); cause != nil {
+		st.Conflict, st.Fault = true, strings.TrimSuffix(cause.Error()+"; "+st.Fault, "; ")
 	}
 	st.Quarantined = n.quarantinedKeys()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()

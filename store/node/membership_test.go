@@ -407,6 +407,11 @@ func TestMembershipChangeCanBeAborted(t *testing.T) {
 		if _, err := c.admin("n2").Abort(context.Background(), 3); err != nil {
 			t.Fatal(err)
 		}
+		// Until then n4 could still complete its join, and the abort would make it leave for good.
+		c.waitFor("n4 knows that all have acked the abort", func() bool {
+			h := c.nodes["n4"].Layouts()
+			return !slices.ContainsFunc(h.Waits(), func(id store.NodeID) bool { return h.Notes(id).Acked < 3 })
+		})
 
 		c.net.partition()
 		c.waitForMembers(three...)

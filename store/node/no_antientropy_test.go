@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	"cartwheel/store"
 	"cartwheel/store/node"
 )
@@ -19,6 +17,7 @@ func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 		ctx := context.Background()
 		key, list := c.keyLedBy("n1")
 		lost, last := list[1], list[2]
+		earlier := c.snapshot(lost)
 		c.net.partition([]store.NodeID{last}, append([]store.NodeID{list[0], lost}, list[3:]...))
 		if _, err := c.client(list[0]).Put(ctx, key, []byte("v"), nil, store.WriteOptions{}); err != nil {
 			t.Fatal(err)
@@ -31,12 +30,12 @@ func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 			t.Errorf("after the hint was delivered: %+v; want one sibling", got)
 		}
 
-		c.stop(lost) // and replace its disk
-		c.disks[lost] = vfs.NewCrashableMem()
+		c.stop(lost) // and roll its disk back, which it does not notice
+		c.disks[lost] = earlier
 		c.start(lost)
 		time.Sleep(time.Minute)
 		if got, err := c.admin(lost).ReadReplica(ctx, key); err != nil || len(got.Siblings) != 0 {
-			t.Errorf("nobody read the key, yet a new disk holds %+v, %v", got, err)
+			t.Errorf("nobody read the key, yet the old disk holds %+v, %v", got, err)
 		}
 		if _, err := c.client(list[0]).Get(ctx, key, store.ReadOptions{}); err != nil {
 			t.Fatal(err)

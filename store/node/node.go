@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,8 @@ type Node struct {
 	changes     changeTracker
 	detector    *detector.Detector
 	clocks      *skew.Watcher
+	rollCalls   rollCalls
+	conflicts   conflicts
 	peers       *transport.Peers
 	silence     transport.UnansweredCalls
 	coordinator *coordinator.Coordinator
@@ -65,6 +68,7 @@ func Open(c Config) (*Node, error) {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
 	n := &Node{config: c, log: c.Logger, began: c.Now(), closed: make(chan struct{})}
+	n.conflicts.answers = map[store.NodeID]transport.Pong{}
 	n.clocks = skew.New(skew.Options{Self: c.ID, Clock: c.Clock, Now: c.Now, Rand: c.Rand, Logger: c.Logger})
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("open node %s: %w", c.ID, errors.Join(err, n.Close()))
@@ -97,7 +101,7 @@ func (n *Node) start() error {
 		ProbeInterval: c.ProbeInterval,
 		Logger:        c.Logger,
 		Ping: func(ctx context.Context, to store.NodeID) error {
-			err := transport.Ping(ctx, n.connToMember, n.placement, c.ID, to)
+			_, err := n.ping(ctx, to, false)
 			n.silence.Ended(to, err == nil)
 			return err
 		},
@@ -113,7 +117,7 @@ func (n *Node) start() error {
 	n.peers = transport.NewPeers(transport.PeersOptions{
 		Self:           c.ID,
 		Placement:      n.placement,
-		Dial:           n.connUnlessFenced,
+		Dial:           n.connIfServing,
 		Detector:       n.detector,
 		Disks:          diskWitness{n},
 		Silence:        &n.silence,
@@ -122,7 +126,7 @@ func (n *Node) start() error {
 		ForwardTimeout: c.ForwardTimeout,
 	})
 
-	n.clocks.Start(n.peers.Clock)
+	n.clocks.Start(n.askForTime)
 	if n.coordinator, err = coordinator.New(coordinator.Options{
 		Self:           c.ID,
 		Placement:      n.placement,
@@ -226,46 +230,46 @@ func (n *Node) start() error {
 	}
 
 	n.server = transport.NewServer(transport.Services{
-		Self:           c.ID,
-		Placement:      n.placement,
-		Coordinator:    n.coordinator,
-		Local:          own,
-		Inspector:      nodeInspector{n},
-		Gossip:         n.gossip,
-		Membership:     membershipAdmin{n},
-		BatchBytes:     c.BatchBytes,
-		Reaper:         n.reaper,
-		Disks:          diskWitness{n},
-		DescribeDisk:   n.describeDisk,
-		CheckNotFenced: n.disk.CheckNotFenced,
-		Behind:         n.startGossipWith,
-		Arrived:        n.admission.Arrived,
-		Wall:           c.Clock.Now,
-		Protocol:       c.Protocol,
-		Now:            c.Now,
-		Logger:         c.Logger,
-		Process:        c.Process,
+		Self:         c.ID,
+		Placement:    n.placement,
+		Coordinator:  n.coordinator,
+		Local:        own,
+		Inspector:    nodeInspector{n},
+		Gossip:       n.gossip,
+		Membership:   membershipAdmin{n},
+		BatchBytes:   c.BatchBytes,
+		Reaper:       n.reaper,
+		Disks:        diskWitness{n},
+		DescribeDisk: n.describeDisk,
+		CheckServes:  n.checkServes,
+		Behind:       n.startGossipWith,
+		Arrived:      n.admission.Arrived,
+		Wall:         c.Clock.Now,
+		Protocol:     c.Protocol,
+		Now:          c.Now,
+		Logger:       c.Logger,
+		Process:      c.Process,
 	})
 	return nil
 }
 
-// connToMember returns the connection to a member at its current address, or nil if it is not a
-// member.
-func (n *Node) connToMember(to store.NodeID) Connection {
-	h := n.placement.Now()
-	m, ok := h.Member(to)
+// connInCluster returns the connection to a member at its current address, or nil if it is not a
+// member. The member refuses its calls if it is in another cluster, unless cluster is 0.
+func (n *Node) connInCluster(to store.NodeID, cluster uint64) Connection {
+	m, ok := n.placement.Now().Member(to)
 	if !ok {
 		return nil
 	}
-	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, to, h.Cluster())
+	return transport.WithProtocolHeaders(n.config.Peers(m), n.config.Protocol, to, cluster)
 }
 
-// connUnlessFenced is connToMember for calls that carry data, which a fenced node does not make.
-func (n *Node) connUnlessFenced(to store.NodeID) Connection {
-	if n.disk.Fenced() != nil {
+// connIfServing returns the connection for calls that carry data. A node that is fenced or has a
+// conflict makes none.
+func (n *Node) connIfServing(to store.NodeID) Connection {
+	if n.disk.Fenced() != nil || n.conflicts.cause() != nil {
 		return nil
 	}
-	return n.connToMember(to)
+	return n.connInCluster(to, n.placement.Now().Cluster())
 }
 
 // connToAddress returns the connection to an address, whichever node is there, or nil if there is
@@ -281,6 +285,12 @@ func (n *Node) onLayoutChange(h transition.History) {
 	n.handoff.Watch(ids)
 	n.setClockWatcherMembers(h)
 	n.config.OnMembers(h.Members())
+	n.updateConflicts(func(map[store.NodeID]transport.Pong) {})
+	n.startRollCall(h)
+}
+
+func (n *Node) hasPeers(h transition.History) bool {
+	return slices.ContainsFunc(h.Members(), func(m store.Member) bool { return m.ID != n.config.ID })
 }
 
 func memberIDs(h transition.History) (ids []store.NodeID) {
@@ -325,6 +335,7 @@ func (n *Node) Close() error {
 	if n.server != nil {
 		n.server.Refuse()
 	}
+	n.rollCalls.Close()
 
 	m := &n.members
 	errs := []error{

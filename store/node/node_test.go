@@ -405,6 +405,7 @@ func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
 func TestCloseEndsRunningRequests(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		key, list := c.keyLedBy("n3")
+		c.wantRead(list[0], key, store.ReadOptions{}) // ends its roll call
 		c.net.partition(list[:1], list[1:])
 		done := make(chan error, 1)
 		go func() {

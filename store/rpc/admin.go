@@ -38,6 +38,8 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		Unconfirmed:      st.Unconfirmed,
 		Cluster:          st.Cluster,
 		Backups:          st.Backups,
+		Conflict:         st.Conflict,
+		StoresBackupIds:  st.StoresBackupIDs,
 	}
 
 	for _, key := range st.Quarantined {
@@ -90,6 +92,9 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 		Unconfirmed: r.GetUnconfirmed(),
 		Cluster:     r.GetCluster(),
 		Backups:     r.GetBackups(),
+		Conflict:    r.GetConflict(),
+
+		StoresBackupIDs: r.GetStoresBackupIds(),
 	}
 
 	for _, key := range r.GetQuarantined() {

@@ -28,13 +28,14 @@ var backupName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
 
 // Backup copies both databases to a new directory, Options.Dir/backups/name, while the node serves
 // requests. It links files that will not change instead of copying them, if the file system allows
-// it. The name may have letters, digits, dots, dashes and underscores.
+// it, and then reads all files for their checksums. The name may have letters, digits, dots, dashes
+// and underscores. id identifies the backup of the whole cluster, and may be 0.
 //
 // The hints are copied first. A hint that is delivered during the copy is delivered again after a
 // restore, which changes nothing. This is safe only if no tombstones were collected in between. So
 // if the history of layouts has changed during the copy, both are copied again. After several
 // attempts Backup gives up with store.ErrWrongRing.
-func (r *Replica) Backup(ctx context.Context, name string) (b admin.Backup, err error) {
+func (r *Replica) Backup(ctx context.Context, name string, id uint64) (b admin.Backup, err error) {
 	if !backupName.MatchString(name) {
 		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, store.ErrInvalid)
@@ -55,7 +56,15 @@ func (r *Replica) Backup(ctx context.Context, name string) (b admin.Backup, err 
 	if err := fs.MkdirAll(b.Dir, 0o755); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, err)
 	}
-	if err := r.copyDataAndHints(ctx, b.Dir); err != nil {
+
+	list := backupList{Format: backupListFormat, ID: id}
+	if err = list.save(fs, b.Dir); err == nil { // without files, in case the node is killed
+		err = r.copyDataAndHints(ctx, b.Dir)
+	}
+	if err == nil {
+		err = finishBackup(ctx, fs, b.Dir, list)
+	}
+	if err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, errors.Join(err, fs.RemoveAll(b.Dir)))
 	}
 
@@ -80,14 +89,13 @@ func (r *Replica) Backups() []string {
 // copyDataAndHints copies hints and data to a directory. It starts again if the history of layouts
 // changes during the copy.
 func (r *Replica) copyDataAndHints(ctx context.Context, dir string) error {
-	dbs := []string{"hints", "data"}
 	for range backupTries {
 		before, err := r.History(ctx)
 		if err != nil {
 			return err
 		}
 
-		for _, db := range dbs {
+		for _, db := range backupDatabases {
 			if err := r.engines[db].checkpoint(path.Join(dir, db)); err != nil {
 				return fmt.Errorf("%s: %w", db, err)
 			}
@@ -98,7 +106,7 @@ func (r *Replica) copyDataAndHints(ctx context.Context, dir string) error {
 			return err
 		}
 
-		for _, db := range dbs {
+		for _, db := range backupDatabases {
 			if err := r.opts.FS.RemoveAll(path.Join(dir, db)); err != nil {
 				return err
 			}

@@ -21,7 +21,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	r := d.open(t)
 	mustPut(t, r, "k", "", 1, nil)
 	mustPut(t, r, "k", "b", 2, nil)
-	backup, err := r.Backup(ctx, "monday")
+	backup, err := r.Backup(ctx, "monday", 0)
 	if err != nil || backup.Dir != "node/backups/monday" || backup.SizeBytes == 0 {
 		t.Fatalf("got %+v, %v; want a non-empty backup in node/backups/monday", backup, err)
 	}
@@ -31,7 +31,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 		"monday": store.ErrInvalid, "../up": store.ErrInvalid,
 		"": store.ErrInvalid,
 	} {
-		if _, err := r.Backup(ctx, name); !errors.Is(err, want) {
+		if _, err := r.Backup(ctx, name, 0); !errors.Is(err, want) {
 			t.Errorf("backup %q: %v, want %v", name, err, want)
 		}
 	}
@@ -174,7 +174,7 @@ func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 		}
 	}
 
-	b, err := r.Backup(ctx, "swept")
+	b, err := r.Backup(ctx, "swept", 0)
 	if err != nil || copied != 2 {
 		t.Fatalf("copied %d times, %v; want 2", copied, err)
 	}
@@ -213,7 +213,7 @@ func TestBackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 		}
 	}
 
-	b, err := r.Backup(ctx, "never")
+	b, err := r.Backup(ctx, "never", 0)
 	if !errors.Is(err, store.ErrWrongRing) || copied != backupTries {
 		t.Errorf("copied %d times, %v; want %d and ErrWrongRing", copied, err, backupTries)
 	}
@@ -222,7 +222,7 @@ func TestBackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 	}
 
 	fs.between = nil
-	if _, err := r.Backup(ctx, "never"); err != nil {
+	if _, err := r.Backup(ctx, "never", 0); err != nil {
 		t.Errorf("and then: %v", err)
 	}
 }

@@ -15,8 +15,11 @@ const versionsMax = 10 * store.SiblingsMax
 
 // A ClusterClock is the time by which values expire, as the members of a cluster agree on it.
 type ClusterClock interface {
-	// Now returns the best estimate of the time.
+	// Now returns the earliest time that it may be. Readers do not see values that expired before
+	// it.
 	Now() time.Time
+	// Latest returns the latest time that it may be, from which a time to live counts.
+	Latest() time.Time
 	// Passed returns a time that the clocks of a majority have reached. Only values that expired
 	// before it may be removed permanently.
 	Passed() time.Time
@@ -25,6 +28,7 @@ type ClusterClock interface {
 // A localClock is the ClusterClock of a node without peers.
 type localClock struct{ clock.Clock }
 
+func (c localClock) Latest() time.Time { return c.Now() }
 func (c localClock) Passed() time.Time { return c.Now() }
 
 // mayReachSizeWarning reports whether a write may bring a key to the warning threshold for siblings

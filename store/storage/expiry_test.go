@@ -13,6 +13,7 @@ import (
 type fixedClocks struct{ now, passed int64 }
 
 func (c *fixedClocks) Now() time.Time    { return time.Unix(c.now, 0) }
+func (c *fixedClocks) Latest() time.Time { return c.Now() }
 func (c *fixedClocks) Passed() time.Time { return time.Unix(c.passed, 0) }
 
 // putExpiring puts values that each expire before the next, until it has written most of them or a

@@ -22,7 +22,7 @@ func wantKeptAfterUnfence(t *testing.T, r *Replica, keys ...store.Key) {
 	if got, err := r.Get(t.Context(), partitionOf(keys[0]), keys[0]); !errors.Is(err, store.ErrReadOnly) {
 		t.Errorf("while fenced: got %v, %v; want a refusal", got, err)
 	}
-	if _, err := r.Backup(t.Context(), "monday"); !errors.Is(err, store.ErrReadOnly) {
+	if _, err := r.Backup(t.Context(), "monday", 0); !errors.Is(err, store.ErrReadOnly) {
 		t.Errorf("backup while fenced: got %v, want a refusal", err)
 	}
 

@@ -279,7 +279,7 @@ func TestBackupWithoutRoomDoesNotStopWrites(t *testing.T) {
 
 			mustPut(t, r, "k", "", 1, nil)
 			full.Store(true)
-			if _, err := r.Backup(t.Context(), "monday"); !errors.Is(err, syscall.ENOSPC) {
+			if _, err := r.Backup(t.Context(), "monday", 0); !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("backup: %v, want ENOSPC", err)
 			}
 			mustPut(t, r, "k", "", 2, nil)

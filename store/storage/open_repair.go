@@ -30,6 +30,9 @@ const openRepairAttemptsMax = 100
 // needs can be read. If that is not enough, it sets a database aside and begins an empty one.
 // Nothing else runs yet, so nobody sees a half-repaired state. It returns the stored fence.
 func (r *Replica) openAndRepair() (fence, err error) {
+	if err := acceptBackupInPlace(r.opts.FS, r.opts.Dir); err != nil {
+		return nil, err
+	}
 	if r.damage, err = openDamageNotes(r.opts, r.log); err != nil {
 		return nil, err
 	}

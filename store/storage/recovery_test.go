@@ -218,7 +218,7 @@ func TestRepairKeepsTheDamagedBytes(t *testing.T) {
 func TestRestoreOfBackupKeepsLeftoverHints(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
-	backup, err := r.Backup(t.Context(), "monday")
+	backup, err := r.Backup(t.Context(), "monday", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -286,7 +286,7 @@ func TestDiscardedDatabaseIsReplacedByHand(t *testing.T) {
 		d := newDisk("a")
 		r := d.open(t)
 		mustPut(t, r, "k", "", 1, nil)
-		backup, err := r.Backup(t.Context(), "monday")
+		backup, err := r.Backup(t.Context(), "monday", 0)
 		if err != nil {
 			t.Fatal(err)
 		}

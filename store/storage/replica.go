@@ -85,7 +85,7 @@ func Open(o Options) (*Replica, error) {
 		r.setFence(fence)
 	}
 
-	r.openedWithData = r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0
+	r.openedWithData = r.HasData()
 	r.open.Store(true)
 	r.startFlusher()
 	id := r.ids.identity()
@@ -95,6 +95,11 @@ func Open(o Options) (*Replica, error) {
 		r.log.Warn("found damaged directories that may have the only copy of some writes", "dirs", dirs)
 	}
 	return r, nil
+}
+
+// HasData reports whether the replica holds any record or hint.
+func (r *Replica) HasData() bool {
+	return r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0
 }
 
 // Identity returns the node's identity in version vectors.

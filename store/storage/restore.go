@@ -16,7 +16,7 @@ import (
 // event number that is used twice loses writes. The node is fenced until its disk is confirmed, and
 // then lacks all writes since the backup until the other owners have refilled it.
 func RestoreBackup(fs vfs.FS, from, to string) error {
-	return restore(fs, from, to, func(_ KV, b *Batch) error {
+	return restore(fs, from, to, func(_ KV, _ uint64, b *Batch) error {
 		b.Set(restoredFromBackupKey, nil)
 		return nil
 	})
@@ -25,7 +25,7 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 // RestoreIntoNewCluster is like RestoreBackup, but for a node of a cluster that is restored as a
 // whole; see [transition.History.Restored]. The node needs no confirmation.
 func RestoreIntoNewCluster(fs vfs.FS, from, to, name string, self store.NodeID, members []store.Member) error {
-	return restore(fs, from, to, func(kv KV, b *Batch) error {
+	return restore(fs, from, to, func(kv KV, backupID uint64, b *Batch) error {
 		// No other node would have the partitions of this one.
 		owner, found, err := kv.Get(dirOwnerKey)
 		if err != nil {
@@ -43,7 +43,7 @@ func RestoreIntoNewCluster(fs vfs.FS, from, to, name string, self store.NodeID, 
 		if err != nil {
 			return err
 		}
-		if h, err = h.Restored(name, members); err != nil {
+		if h, err = h.Restored(name, members, backupID); err != nil {
 			return err
 		}
 
@@ -62,8 +62,11 @@ func (r *Replica) RestoredClusterName() (string, error) {
 	return string(name), err
 }
 
-// restore copies a backup. mark adds the changes to its copy of the data to a batch.
-func restore(fs vfs.FS, from, to string, mark func(KV, *Batch) error) (err error) {
+// A markFunc adds the changes that a restore makes to its copy of the data to a batch.
+type markFunc func(data KV, backupID uint64, b *Batch) error
+
+// restore verifies and copies a backup.
+func restore(fs vfs.FS, from, to string, mark markFunc) (err error) {
 	defer wrapError(&err, "restore %s to %s", from, to)
 
 	if _, err := fs.Stat(path.Join(to, "data")); err == nil {
@@ -72,18 +75,23 @@ func restore(fs vfs.FS, from, to string, mark func(KV, *Batch) error) (err error
 	if _, err := fs.Stat(path.Join(from, "data")); err != nil {
 		return fmt.Errorf("it holds no backup: %w", err)
 	}
+	backupID, err := verifyBackup(fs, from)
+	if err != nil {
+		return err
+	}
 
 	// The data is renamed into place last, so that an interrupted restore can be repeated.
 	partial := path.Join(to, "restoring")
 	if err := errors.Join(fs.RemoveAll(partial), copyDir(fs, path.Join(from, "data"), partial)); err != nil {
 		return err
 	}
-	if err := markRestoredData(fs, partial, mark); err != nil {
+	if err := markRestoredData(fs, partial, backupID, mark); err != nil {
 		return errors.Join(err, fs.RemoveAll(partial))
 	}
 
 	// Notes of damage are about the former databases, and must not set the restored ones aside.
-	err = fs.RemoveAll(path.Join(to, damageNotesFile))
+	// The same holds for the list of a backup that was refused in this place.
+	err = errors.Join(fs.RemoveAll(path.Join(to, damageNotesFile)), fs.RemoveAll(path.Join(to, backupListFile)))
 
 	// Hints that are left without their data may be the only copies of their writes.
 	hints := path.Join(to, "hints")
@@ -103,7 +111,7 @@ func restore(fs vfs.FS, from, to string, mark func(KV, *Batch) error) (err error
 	return errors.Join(syncDir(fs, to), syncDir(fs, fs.PathDir(to)))
 }
 
-func markRestoredData(fs vfs.FS, dir string, mark func(KV, *Batch) error) error {
+func markRestoredData(fs vfs.FS, dir string, backupID uint64, mark markFunc) error {
 	kv, err := OpenPebble(PebbleOptions{FS: fs, Dir: dir})
 	if err != nil {
 		return err
@@ -111,7 +119,7 @@ func markRestoredData(fs vfs.FS, dir string, mark func(KV, *Batch) error) error 
 
 	var b Batch
 	b.Delete(cleanShutdownKey)
-	if err = mark(kv, &b); err == nil {
+	if err = mark(kv, backupID, &b); err == nil {
 		err = kv.Apply(&b, true)
 	}
 	return errors.Join(err, kv.Close())

@@ -20,6 +20,9 @@ const identityFile = "identity"
 // otherwise go back to the cluster's first layout.
 const historyFile = "history"
 
+// smallFileBytesMax is enough for the list of a backup with 100,000 files.
+const smallFileBytesMax = 16 << 20
+
 // hasSmallFiles reports whether a node has left files beside its databases.
 func hasSmallFiles(fs vfs.FS, dir string) bool {
 	return slices.ContainsFunc([]string{identityFile, historyFile, knownDisksFile}, func(name string) bool {
@@ -72,7 +75,7 @@ func readSmallFile(fs vfs.FS, dir, name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", name, err)
 	}
-	b, err := io.ReadAll(io.LimitReader(f, 1<<20))
+	b, err := io.ReadAll(io.LimitReader(f, smallFileBytesMax))
 	if err = errors.Join(err, f.Close()); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}

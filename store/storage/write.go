@@ -110,7 +110,7 @@ func (r *Replica) put(
 		Stamp: nextTimestamp(before, r.opts.Clock.Now().UnixNano()),
 	}
 	if w.TTL > 0 {
-		v.Expires = r.opts.Expiry.Now().Add(w.TTL).UnixNano()
+		v.Expires = r.opts.Expiry.Latest().Add(w.TTL).UnixNano()
 	}
 	if !w.Tombstone {
 		v.Value = append([]byte{}, w.Value...) // never nil, because nil is for tombstones

@@ -465,12 +465,14 @@ type StatusReply struct {
 	Damage        string                 `protobuf:"bytes,18,opt,name=damage,proto3" json:"damage,omitempty"`                                                                               // which of its files are damaged, and what is being restored; empty: none
 	// how far its clock is ahead of the median of the members' clocks, if that is known
 	ClockOffsetNanos *int64   `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
-	DamagedDirs      []string `protobuf:"bytes,20,rep,name=damaged_dirs,json=damagedDirs,proto3" json:"damaged_dirs,omitempty"` // directories with damaged files that may have the only copy of some writes
-	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                    // the first 100 keys whose records are damaged and not restored yet
-	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                             // it serves nothing until an operator keeps or discards its old data
-	Unconfirmed      bool     `protobuf:"varint,23,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                   // it serves nothing until an intact member or an operator confirms its disk
-	Cluster          uint64   `protobuf:"fixed64,24,opt,name=cluster,proto3" json:"cluster,omitempty"`                          // id of its cluster; 0: it has not joined one
-	Backups          []string `protobuf:"bytes,25,rep,name=backups,proto3" json:"backups,omitempty"`                            // names of its backups of all data
+	DamagedDirs      []string `protobuf:"bytes,20,rep,name=damaged_dirs,json=damagedDirs,proto3" json:"damaged_dirs,omitempty"`                // directories with damaged files that may have the only copy of some writes
+	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                                   // the first 100 keys whose records are damaged and not restored yet
+	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                                            // it serves nothing until an operator keeps or discards its old data
+	Unconfirmed      bool     `protobuf:"varint,23,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`                                  // it serves nothing until an intact member or an operator confirms its disk
+	Cluster          uint64   `protobuf:"fixed64,24,opt,name=cluster,proto3" json:"cluster,omitempty"`                                         // id of its cluster; 0: it has not joined one
+	Backups          []string `protobuf:"bytes,25,rep,name=backups,proto3" json:"backups,omitempty"`                                           // names of its backups of all data
+	Conflict         bool     `protobuf:"varint,26,opt,name=conflict,proto3" json:"conflict,omitempty"`                                        // it serves nothing, because one of its members is in another cluster; see fault
+	StoresBackupIds  bool     `protobuf:"varint,27,opt,name=stores_backup_ids,json=storesBackupIds,proto3" json:"stores_backup_ids,omitempty"` // true, except from releases that ignore BackupRequest.id
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -678,6 +680,20 @@ func (x *StatusReply) GetBackups() []string {
 		return x.Backups
 	}
 	return nil
+}
+
+func (x *StatusReply) GetConflict() bool {
+	if x != nil {
+		return x.Conflict
+	}
+	return false
+}
+
+func (x *StatusReply) GetStoresBackupIds() bool {
+	if x != nil {
+		return x.StoresBackupIds
+	}
+	return false
 }
 
 type PeerStatus struct {
@@ -1554,9 +1570,12 @@ func (x *TransfersReply) GetTrouble() string {
 }
 
 type BackupRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                  // of the directory, below backups/ in the node's data; must be new
-	Partition     *uint32                `protobuf:"varint,2,opt,name=partition,proto3,oneof" json:"partition,omitempty"` // archive only this partition, as a file in the directory, which may exist; unset: back up everything
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                  // of the directory, below backups/ in the node's data; must be new
+	Partition *uint32                `protobuf:"varint,2,opt,name=partition,proto3,oneof" json:"partition,omitempty"` // archive only this partition, as a file in the directory, which may exist; unset: back up everything
+	// Random, and the same for all members. Only copies with equal ids are restored as one cluster.
+	// 0: none, like the copies of earlier releases. An archive has no id.
+	Id            uint64 `protobuf:"fixed64,3,opt,name=id,proto3" json:"id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1601,6 +1620,13 @@ func (x *BackupRequest) GetName() string {
 func (x *BackupRequest) GetPartition() uint32 {
 	if x != nil && x.Partition != nil {
 		return *x.Partition
+	}
+	return 0
+}
+
+func (x *BackupRequest) GetId() uint64 {
+	if x != nil {
+		return x.Id
 	}
 	return 0
 }
@@ -2602,7 +2628,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\x9f\a\n" +
+	"\rStatusRequest\"\xe7\a\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2633,7 +2659,9 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x06fenced\x18\x16 \x01(\bR\x06fenced\x12 \n" +
 	"\vunconfirmed\x18\x17 \x01(\bR\vunconfirmed\x12\x18\n" +
 	"\acluster\x18\x18 \x01(\x06R\acluster\x12\x18\n" +
-	"\abackups\x18\x19 \x03(\tR\abackups\x1a;\n" +
+	"\abackups\x18\x19 \x03(\tR\abackups\x12\x1a\n" +
+	"\bconflict\x18\x1a \x01(\bR\bconflict\x12*\n" +
+	"\x11stores_backup_ids\x18\x1b \x01(\bR\x0fstoresBackupIds\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +
@@ -2745,10 +2773,11 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x04done\x18\x03 \x01(\rR\x04done\x12\x10\n" +
 	"\x03all\x18\x04 \x01(\rR\x03all\x12\x1c\n" +
 	"\tpartition\x18\x05 \x01(\rR\tpartition\x12\x12\n" +
-	"\x04peer\x18\x06 \x01(\tR\x04peer\"T\n" +
+	"\x04peer\x18\x06 \x01(\tR\x04peer\"d\n" +
 	"\rBackupRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
-	"\tpartition\x18\x02 \x01(\rH\x00R\tpartition\x88\x01\x01B\f\n" +
+	"\tpartition\x18\x02 \x01(\rH\x00R\tpartition\x88\x01\x01\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\x06R\x02idB\f\n" +
 	"\n" +
 	"_partition\"x\n" +
 	"\vBackupReply\x12\x12\n" +

@@ -77,7 +77,7 @@ func (x ReapRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReapRequest_Step.Descriptor instead.
 func (ReapRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22, 0}
 }
 
 // A Stamp identifies the caller, and the newest layout version that it knew when its request
@@ -254,6 +254,7 @@ type ReplicaGetRequest struct {
 	Stamp         *Stamp                 `protobuf:"bytes,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
 	Recall        bool                   `protobuf:"varint,3,opt,name=recall,proto3" json:"recall,omitempty"`                                    // include the pruned entries in the vector
 	AcceptsRefill bool                   `protobuf:"varint,4,opt,name=accepts_refill,json=acceptsRefill,proto3" json:"accepts_refill,omitempty"` // the caller knows the reply's refill; otherwise such a read fails
+	FirstDisk     uint64                 `protobuf:"fixed64,5,opt,name=first_disk,json=firstDisk,proto3" json:"first_disk,omitempty"`            // see Disks.first_of_receiver
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -316,11 +317,19 @@ func (x *ReplicaGetRequest) GetAcceptsRefill() bool {
 	return false
 }
 
+func (x *ReplicaGetRequest) GetFirstDisk() uint64 {
+	if x != nil {
+		return x.FirstDisk
+	}
+	return 0
+}
+
 type ReplicaGetReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                        // empty: the node has nothing for the key
-	Refill        *Refill                `protobuf:"bytes,2,opt,name=refill,proto3" json:"refill,omitempty"`                      // set if the state may lack writes that the node has acknowledged
-	ReadOnly      bool                   `protobuf:"varint,3,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // the node accepts no writes
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                            // empty: the node has nothing for the key
+	Refill        *Refill                `protobuf:"bytes,2,opt,name=refill,proto3" json:"refill,omitempty"`                          // set if the state may lack writes that the node has acknowledged
+	ReadOnly      bool                   `protobuf:"varint,3,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"`     // the node accepts no writes
+	FirstDisk     uint64                 `protobuf:"fixed64,4,opt,name=first_disk,json=firstDisk,proto3" json:"first_disk,omitempty"` // see Disks.first_of_receiver
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -374,6 +383,13 @@ func (x *ReplicaGetReply) GetReadOnly() bool {
 		return x.ReadOnly
 	}
 	return false
+}
+
+func (x *ReplicaGetReply) GetFirstDisk() uint64 {
+	if x != nil {
+		return x.FirstDisk
+	}
+	return 0
 }
 
 // A Refill says that a node has yet to copy a partition from its other owners.
@@ -974,9 +990,12 @@ func (x *TreeLeavesReply) GetMore() bool {
 }
 
 type PingRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
-	Clock         bool                   `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"` // the caller asks for the time; this is not a failure detector's probe
+	state protoimpl.MessageState `protogen:"open.v1"`
+	From  string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
+	Clock bool                   `protobuf:"varint,2,opt,name=clock,proto3" json:"clock,omitempty"` // the caller asks for the time; this is not a failure detector's probe
+	// Earlier releases leave these out. The receiver ignores disks if its history is another one.
+	Disks         *Disks   `protobuf:"bytes,3,opt,name=disks,proto3" json:"disks,omitempty"`
+	Lineage       *Lineage `protobuf:"bytes,4,opt,name=lineage,proto3" json:"lineage,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1025,6 +1044,81 @@ func (x *PingRequest) GetClock() bool {
 	return false
 }
 
+func (x *PingRequest) GetDisks() *Disks {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
+func (x *PingRequest) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+// A Lineage shows whether two nodes continue the same history of layouts.
+type Lineage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Cluster       uint64                 `protobuf:"fixed64,1,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	Settled       uint64                 `protobuf:"varint,2,opt,name=settled,proto3" json:"settled,omitempty"` // number of the oldest live version
+	SettledId     uint64                 `protobuf:"fixed64,3,opt,name=settled_id,json=settledId,proto3" json:"settled_id,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lineage) Reset() {
+	*x = Lineage{}
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lineage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lineage) ProtoMessage() {}
+
+func (x *Lineage) ProtoReflect() protoreflect.Message {
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lineage.ProtoReflect.Descriptor instead.
+func (*Lineage) Descriptor() ([]byte, []int) {
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *Lineage) GetCluster() uint64 {
+	if x != nil {
+		return x.Cluster
+	}
+	return 0
+}
+
+func (x *Lineage) GetSettled() uint64 {
+	if x != nil {
+		return x.Settled
+	}
+	return 0
+}
+
+func (x *Lineage) GetSettledId() uint64 {
+	if x != nil {
+		return x.SettledId
+	}
+	return 0
+}
+
 type PingReply struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	Id        string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -1034,14 +1128,18 @@ type PingReply struct {
 	IntactAt  uint64                 `protobuf:"varint,5,opt,name=intact_at,json=intactAt,proto3" json:"intact_at,omitempty"`          // its newest layout version, if its disk lacks nothing; otherwise 0
 	NewNumber uint64                 `protobuf:"fixed64,6,opt,name=new_number,json=newNumber,proto3" json:"new_number,omitempty"`      // its node number, if no write with that number can have been collected; otherwise 0
 	// the id of the newest version of the layout that the node knows
-	LayoutId      uint64 `protobuf:"fixed64,7,opt,name=layout_id,json=layoutId,proto3" json:"layout_id,omitempty"`
+	LayoutId uint64 `protobuf:"fixed64,7,opt,name=layout_id,json=layoutId,proto3" json:"layout_id,omitempty"`
+	// Earlier releases leave these out.
+	Disks         *Disks   `protobuf:"bytes,8,opt,name=disks,proto3" json:"disks,omitempty"`
+	Lineage       *Lineage `protobuf:"bytes,9,opt,name=lineage,proto3" json:"lineage,omitempty"`
+	Blank         bool     `protobuf:"varint,10,opt,name=blank,proto3" json:"blank,omitempty"` // it has no data, and has yet to meet some of its first members
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PingReply) Reset() {
 	*x = PingReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1151,7 @@ func (x *PingReply) String() string {
 func (*PingReply) ProtoMessage() {}
 
 func (x *PingReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1164,7 @@ func (x *PingReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingReply.ProtoReflect.Descriptor instead.
 func (*PingReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PingReply) GetId() string {
@@ -1118,6 +1216,27 @@ func (x *PingReply) GetLayoutId() uint64 {
 	return 0
 }
 
+func (x *PingReply) GetDisks() *Disks {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
+func (x *PingReply) GetLineage() *Lineage {
+	if x != nil {
+		return x.Lineage
+	}
+	return nil
+}
+
+func (x *PingReply) GetBlank() bool {
+	if x != nil {
+		return x.Blank
+	}
+	return false
+}
+
 type FetchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
@@ -1130,7 +1249,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1142,7 +1261,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1155,7 +1274,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FetchRequest) GetPartition() uint32 {
@@ -1199,7 +1318,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1330,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1343,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *FetchReply) GetStates() [][]byte {
@@ -1259,7 +1378,7 @@ type KeyState struct {
 
 func (x *KeyState) Reset() {
 	*x = KeyState{}
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1271,7 +1390,7 @@ func (x *KeyState) String() string {
 func (*KeyState) ProtoMessage() {}
 
 func (x *KeyState) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1284,7 +1403,7 @@ func (x *KeyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyState.ProtoReflect.Descriptor instead.
 func (*KeyState) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *KeyState) GetKey() []byte {
@@ -1319,7 +1438,7 @@ type HandOverRequest struct {
 
 func (x *HandOverRequest) Reset() {
 	*x = HandOverRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1331,7 +1450,7 @@ func (x *HandOverRequest) String() string {
 func (*HandOverRequest) ProtoMessage() {}
 
 func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1344,7 +1463,7 @@ func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverRequest.ProtoReflect.Descriptor instead.
 func (*HandOverRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HandOverRequest) GetFrom() string {
@@ -1376,7 +1495,7 @@ type HandOverReply struct {
 
 func (x *HandOverReply) Reset() {
 	*x = HandOverReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1507,7 @@ func (x *HandOverReply) String() string {
 func (*HandOverReply) ProtoMessage() {}
 
 func (x *HandOverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1520,7 @@ func (x *HandOverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverReply.ProtoReflect.Descriptor instead.
 func (*HandOverReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
 }
 
 type ReapRequest struct {
@@ -1418,7 +1537,7 @@ type ReapRequest struct {
 
 func (x *ReapRequest) Reset() {
 	*x = ReapRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1430,7 +1549,7 @@ func (x *ReapRequest) String() string {
 func (*ReapRequest) ProtoMessage() {}
 
 func (x *ReapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1443,7 +1562,7 @@ func (x *ReapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest.ProtoReflect.Descriptor instead.
 func (*ReapRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReapRequest) GetStamp() *Stamp {
@@ -1499,7 +1618,7 @@ type Retired struct {
 
 func (x *Retired) Reset() {
 	*x = Retired{}
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1630,7 @@ func (x *Retired) String() string {
 func (*Retired) ProtoMessage() {}
 
 func (x *Retired) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1643,7 @@ func (x *Retired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retired.ProtoReflect.Descriptor instead.
 func (*Retired) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Retired) GetKey() []byte {
@@ -1553,7 +1672,7 @@ type ReapReply struct {
 
 func (x *ReapReply) Reset() {
 	*x = ReapReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1565,7 +1684,7 @@ func (x *ReapReply) String() string {
 func (*ReapReply) ProtoMessage() {}
 
 func (x *ReapReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1578,7 +1697,7 @@ func (x *ReapReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapReply.ProtoReflect.Descriptor instead.
 func (*ReapReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ReapReply) GetEqual() []uint32 {
@@ -1620,7 +1739,7 @@ type GossipRequest struct {
 
 func (x *GossipRequest) Reset() {
 	*x = GossipRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1632,7 +1751,7 @@ func (x *GossipRequest) String() string {
 func (*GossipRequest) ProtoMessage() {}
 
 func (x *GossipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1645,7 +1764,7 @@ func (x *GossipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipRequest.ProtoReflect.Descriptor instead.
 func (*GossipRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GossipRequest) GetFrom() *Member {
@@ -1680,7 +1799,7 @@ type GossipReply struct {
 
 func (x *GossipReply) Reset() {
 	*x = GossipReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1692,7 +1811,7 @@ func (x *GossipReply) String() string {
 func (*GossipReply) ProtoMessage() {}
 
 func (x *GossipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1705,7 +1824,7 @@ func (x *GossipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipReply.ProtoReflect.Descriptor instead.
 func (*GossipReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *GossipReply) GetFrom() *Member {
@@ -1742,7 +1861,7 @@ type ReplicaListRequest struct {
 
 func (x *ReplicaListRequest) Reset() {
 	*x = ReplicaListRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1873,7 @@ func (x *ReplicaListRequest) String() string {
 func (*ReplicaListRequest) ProtoMessage() {}
 
 func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1886,7 @@ func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListRequest.ProtoReflect.Descriptor instead.
 func (*ReplicaListRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{26}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReplicaListRequest) GetStamp() *Stamp {
@@ -1816,7 +1935,7 @@ type ReplicaListReply struct {
 
 func (x *ReplicaListReply) Reset() {
 	*x = ReplicaListReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1828,7 +1947,7 @@ func (x *ReplicaListReply) String() string {
 func (*ReplicaListReply) ProtoMessage() {}
 
 func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1841,7 +1960,7 @@ func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListReply.ProtoReflect.Descriptor instead.
 func (*ReplicaListReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{27}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ReplicaListReply) GetStates() []*KeyState {
@@ -1875,7 +1994,7 @@ type TreeRootsReply_Root struct {
 
 func (x *TreeRootsReply_Root) Reset() {
 	*x = TreeRootsReply_Root{}
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1887,7 +2006,7 @@ func (x *TreeRootsReply_Root) String() string {
 func (*TreeRootsReply_Root) ProtoMessage() {}
 
 func (x *TreeRootsReply_Root) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1927,7 +2046,7 @@ type TreeLeavesReply_Leaf struct {
 
 func (x *TreeLeavesReply_Leaf) Reset() {
 	*x = TreeLeavesReply_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[29]
+	mi := &file_store_storepb_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1939,7 +2058,7 @@ func (x *TreeLeavesReply_Leaf) String() string {
 func (*TreeLeavesReply_Leaf) ProtoMessage() {}
 
 func (x *TreeLeavesReply_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[29]
+	mi := &file_store_storepb_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1979,7 +2098,7 @@ type ReapRequest_Leaf struct {
 
 func (x *ReapRequest_Leaf) Reset() {
 	*x = ReapRequest_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[30]
+	mi := &file_store_storepb_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1991,7 +2110,7 @@ func (x *ReapRequest_Leaf) String() string {
 func (*ReapRequest_Leaf) ProtoMessage() {}
 
 func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[30]
+	mi := &file_store_storepb_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2004,7 +2123,7 @@ func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest_Leaf.ProtoReflect.Descriptor instead.
 func (*ReapRequest_Leaf) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22, 0}
 }
 
 func (x *ReapRequest_Leaf) GetKey() []byte {
@@ -2036,16 +2155,20 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x03put\x18\x02 \x01(\v2\x1e.cartwheel.store.v1.PutRequestH\x00R\x03put\x12;\n" +
 	"\x06delete\x18\x03 \x01(\v2!.cartwheel.store.v1.DeleteRequestH\x00R\x06delete\x12/\n" +
 	"\x05stamp\x18\x04 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stampB\a\n" +
-	"\x05write\"\x95\x01\n" +
+	"\x05write\"\xb4\x01\n" +
 	"\x11ReplicaGetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12\x16\n" +
 	"\x06recall\x18\x03 \x01(\bR\x06recall\x12%\n" +
-	"\x0eaccepts_refill\x18\x04 \x01(\bR\racceptsRefill\"x\n" +
+	"\x0eaccepts_refill\x18\x04 \x01(\bR\racceptsRefill\x12\x1d\n" +
+	"\n" +
+	"first_disk\x18\x05 \x01(\x06R\tfirstDisk\"\x97\x01\n" +
 	"\x0fReplicaGetReply\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\fR\x05state\x122\n" +
 	"\x06refill\x18\x02 \x01(\v2\x1a.cartwheel.store.v1.RefillR\x06refill\x12\x1b\n" +
-	"\tread_only\x18\x03 \x01(\bR\breadOnly\"<\n" +
+	"\tread_only\x18\x03 \x01(\bR\breadOnly\x12\x1d\n" +
+	"\n" +
+	"first_disk\x18\x04 \x01(\x06R\tfirstDisk\"<\n" +
 	"\x06Refill\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
 	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xa5\x01\n" +
@@ -2090,10 +2213,17 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x1a*\n" +
 	"\x04Leaf\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x10\n" +
-	"\x03sum\x18\x02 \x01(\fR\x03sum\"7\n" +
+	"\x03sum\x18\x02 \x01(\fR\x03sum\"\x9f\x01\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x14\n" +
-	"\x05clock\x18\x02 \x01(\bR\x05clock\"\xdb\x01\n" +
+	"\x05clock\x18\x02 \x01(\bR\x05clock\x12/\n" +
+	"\x05disks\x18\x03 \x01(\v2\x19.cartwheel.store.v1.DisksR\x05disks\x125\n" +
+	"\alineage\x18\x04 \x01(\v2\x1b.cartwheel.store.v1.LineageR\alineage\"\\\n" +
+	"\aLineage\x12\x18\n" +
+	"\acluster\x18\x01 \x01(\x06R\acluster\x12\x18\n" +
+	"\asettled\x18\x02 \x01(\x04R\asettled\x12\x1d\n" +
+	"\n" +
+	"settled_id\x18\x03 \x01(\x06R\tsettledId\"\xd9\x02\n" +
 	"\tPingReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\x06R\acluster\x12\x18\n" +
@@ -2103,7 +2233,11 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\tintact_at\x18\x05 \x01(\x04R\bintactAt\x12\x1d\n" +
 	"\n" +
 	"new_number\x18\x06 \x01(\x06R\tnewNumber\x12\x1b\n" +
-	"\tlayout_id\x18\a \x01(\x06R\blayoutIdB\r\n" +
+	"\tlayout_id\x18\a \x01(\x06R\blayoutId\x12/\n" +
+	"\x05disks\x18\b \x01(\v2\x19.cartwheel.store.v1.DisksR\x05disks\x125\n" +
+	"\alineage\x18\t \x01(\v2\x1b.cartwheel.store.v1.LineageR\alineage\x12\x14\n" +
+	"\x05blank\x18\n" +
+	" \x01(\bR\x05blankB\r\n" +
 	"\v_wall_nanos\"\x92\x01\n" +
 	"\fFetchRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x12\n" +
@@ -2202,7 +2336,7 @@ func file_store_storepb_peer_proto_rawDescGZIP() []byte {
 
 var (
 	file_store_storepb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 31)
+	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 32)
 	file_store_storepb_peer_proto_goTypes   = []any{
 		ReapRequest_Step(0),          // 0: cartwheel.store.v1.ReapRequest.Step
 		(*Stamp)(nil),                // 1: cartwheel.store.v1.Stamp
@@ -2220,84 +2354,89 @@ var (
 		(*TreeLeavesRequest)(nil),    // 13: cartwheel.store.v1.TreeLeavesRequest
 		(*TreeLeavesReply)(nil),      // 14: cartwheel.store.v1.TreeLeavesReply
 		(*PingRequest)(nil),          // 15: cartwheel.store.v1.PingRequest
-		(*PingReply)(nil),            // 16: cartwheel.store.v1.PingReply
-		(*FetchRequest)(nil),         // 17: cartwheel.store.v1.FetchRequest
-		(*FetchReply)(nil),           // 18: cartwheel.store.v1.FetchReply
-		(*KeyState)(nil),             // 19: cartwheel.store.v1.KeyState
-		(*HandOverRequest)(nil),      // 20: cartwheel.store.v1.HandOverRequest
-		(*HandOverReply)(nil),        // 21: cartwheel.store.v1.HandOverReply
-		(*ReapRequest)(nil),          // 22: cartwheel.store.v1.ReapRequest
-		(*Retired)(nil),              // 23: cartwheel.store.v1.Retired
-		(*ReapReply)(nil),            // 24: cartwheel.store.v1.ReapReply
-		(*GossipRequest)(nil),        // 25: cartwheel.store.v1.GossipRequest
-		(*GossipReply)(nil),          // 26: cartwheel.store.v1.GossipReply
-		(*ReplicaListRequest)(nil),   // 27: cartwheel.store.v1.ReplicaListRequest
-		(*ReplicaListReply)(nil),     // 28: cartwheel.store.v1.ReplicaListReply
-		(*TreeRootsReply_Root)(nil),  // 29: cartwheel.store.v1.TreeRootsReply.Root
-		(*TreeLeavesReply_Leaf)(nil), // 30: cartwheel.store.v1.TreeLeavesReply.Leaf
-		(*ReapRequest_Leaf)(nil),     // 31: cartwheel.store.v1.ReapRequest.Leaf
-		(*PutRequest)(nil),           // 32: cartwheel.store.v1.PutRequest
-		(*DeleteRequest)(nil),        // 33: cartwheel.store.v1.DeleteRequest
-		(*Member)(nil),               // 34: cartwheel.store.v1.Member
-		(*PutReply)(nil),             // 35: cartwheel.store.v1.PutReply
+		(*Lineage)(nil),              // 16: cartwheel.store.v1.Lineage
+		(*PingReply)(nil),            // 17: cartwheel.store.v1.PingReply
+		(*FetchRequest)(nil),         // 18: cartwheel.store.v1.FetchRequest
+		(*FetchReply)(nil),           // 19: cartwheel.store.v1.FetchReply
+		(*KeyState)(nil),             // 20: cartwheel.store.v1.KeyState
+		(*HandOverRequest)(nil),      // 21: cartwheel.store.v1.HandOverRequest
+		(*HandOverReply)(nil),        // 22: cartwheel.store.v1.HandOverReply
+		(*ReapRequest)(nil),          // 23: cartwheel.store.v1.ReapRequest
+		(*Retired)(nil),              // 24: cartwheel.store.v1.Retired
+		(*ReapReply)(nil),            // 25: cartwheel.store.v1.ReapReply
+		(*GossipRequest)(nil),        // 26: cartwheel.store.v1.GossipRequest
+		(*GossipReply)(nil),          // 27: cartwheel.store.v1.GossipReply
+		(*ReplicaListRequest)(nil),   // 28: cartwheel.store.v1.ReplicaListRequest
+		(*ReplicaListReply)(nil),     // 29: cartwheel.store.v1.ReplicaListReply
+		(*TreeRootsReply_Root)(nil),  // 30: cartwheel.store.v1.TreeRootsReply.Root
+		(*TreeLeavesReply_Leaf)(nil), // 31: cartwheel.store.v1.TreeLeavesReply.Leaf
+		(*ReapRequest_Leaf)(nil),     // 32: cartwheel.store.v1.ReapRequest.Leaf
+		(*PutRequest)(nil),           // 33: cartwheel.store.v1.PutRequest
+		(*DeleteRequest)(nil),        // 34: cartwheel.store.v1.DeleteRequest
+		(*Member)(nil),               // 35: cartwheel.store.v1.Member
+		(*PutReply)(nil),             // 36: cartwheel.store.v1.PutReply
 	}
 )
 
 var file_store_storepb_peer_proto_depIdxs = []int32{
-	32, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
-	33, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
+	33, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
+	34, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
 	1,  // 2: cartwheel.store.v1.ForwardRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 3: cartwheel.store.v1.ReplicaGetRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	5,  // 4: cartwheel.store.v1.ReplicaGetReply.refill:type_name -> cartwheel.store.v1.Refill
 	1,  // 5: cartwheel.store.v1.ReplicaMergeRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 6: cartwheel.store.v1.TreeRootsRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	9,  // 7: cartwheel.store.v1.TreeRootsRequest.disks:type_name -> cartwheel.store.v1.Disks
-	29, // 8: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
+	30, // 8: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
 	9,  // 9: cartwheel.store.v1.TreeRootsReply.disks:type_name -> cartwheel.store.v1.Disks
 	1,  // 10: cartwheel.store.v1.TreeNodesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 11: cartwheel.store.v1.TreeLeavesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	30, // 12: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
-	1,  // 13: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	23, // 14: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
-	19, // 15: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
-	1,  // 16: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	0,  // 17: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
-	31, // 18: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
-	23, // 19: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
-	23, // 20: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
-	34, // 21: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
-	34, // 22: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
-	1,  // 23: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	19, // 24: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
-	2,  // 25: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
-	3,  // 26: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
-	6,  // 27: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
-	8,  // 28: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
-	11, // 29: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
-	13, // 30: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
-	17, // 31: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
-	20, // 32: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
-	22, // 33: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
-	25, // 34: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
-	15, // 35: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
-	27, // 36: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
-	35, // 37: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
-	4,  // 38: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
-	7,  // 39: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
-	10, // 40: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
-	12, // 41: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
-	14, // 42: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
-	18, // 43: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
-	21, // 44: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
-	24, // 45: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
-	26, // 46: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
-	16, // 47: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
-	28, // 48: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
-	37, // [37:49] is the sub-list for method output_type
-	25, // [25:37] is the sub-list for method input_type
-	25, // [25:25] is the sub-list for extension type_name
-	25, // [25:25] is the sub-list for extension extendee
-	0,  // [0:25] is the sub-list for field type_name
+	31, // 12: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
+	9,  // 13: cartwheel.store.v1.PingRequest.disks:type_name -> cartwheel.store.v1.Disks
+	16, // 14: cartwheel.store.v1.PingRequest.lineage:type_name -> cartwheel.store.v1.Lineage
+	9,  // 15: cartwheel.store.v1.PingReply.disks:type_name -> cartwheel.store.v1.Disks
+	16, // 16: cartwheel.store.v1.PingReply.lineage:type_name -> cartwheel.store.v1.Lineage
+	1,  // 17: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	24, // 18: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
+	20, // 19: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
+	1,  // 20: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	0,  // 21: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
+	32, // 22: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
+	24, // 23: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
+	24, // 24: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
+	35, // 25: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
+	35, // 26: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
+	1,  // 27: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	20, // 28: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
+	2,  // 29: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
+	3,  // 30: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
+	6,  // 31: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
+	8,  // 32: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
+	11, // 33: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
+	13, // 34: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
+	18, // 35: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
+	21, // 36: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
+	23, // 37: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
+	26, // 38: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
+	15, // 39: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
+	28, // 40: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
+	36, // 41: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
+	4,  // 42: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
+	7,  // 43: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
+	10, // 44: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
+	12, // 45: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
+	14, // 46: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
+	19, // 47: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
+	22, // 48: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
+	25, // 49: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
+	27, // 50: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
+	17, // 51: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
+	29, // 52: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
+	41, // [41:53] is the sub-list for method output_type
+	29, // [29:41] is the sub-list for method input_type
+	29, // [29:29] is the sub-list for extension type_name
+	29, // [29:29] is the sub-list for extension extendee
+	0,  // [0:29] is the sub-list for field type_name
 }
 
 func init() { file_store_storepb_peer_proto_init() }
@@ -2310,14 +2449,14 @@ func file_store_storepb_peer_proto_init() {
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_Delete)(nil),
 	}
-	file_store_storepb_peer_proto_msgTypes[15].OneofWrappers = []any{}
+	file_store_storepb_peer_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_storepb_peer_proto_rawDesc), len(file_store_storepb_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -15,7 +15,7 @@ import (
 // A Backuper is an Inspector whose node can be backed up while it serves.
 type Backuper interface {
 	// Backup copies all data of the node to a new directory on its own machine.
-	Backup(ctx context.Context, name string) (admin.Backup, error)
+	Backup(ctx context.Context, name string, id uint64) (admin.Backup, error)
 	// Archive copies the node's records of a partition to a file.
 	Archive(ctx context.Context, name string, p ring.Partition) (admin.Archive, error)
 	// Restore merges such a file into the node's records. It returns the number of keys in the
@@ -41,7 +41,7 @@ func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*sto
 			c, err := node.Archive(ctx, r.GetName(), partitionFromProto(r.GetPartition()))
 			return rpc.ArchiveToProto(a.s.Self, c), err
 		}
-		b, err := node.Backup(ctx, r.GetName())
+		b, err := node.Backup(ctx, r.GetName(), r.GetId())
 		return rpc.BackupToProto(a.s.Self, b), err
 	})
 }

@@ -158,7 +158,7 @@ func TestNodeThatHasNotJoinedServesNothing(t *testing.T) {
 			t.Errorf("%s: got %v, want ErrNotMember", name, err)
 		}
 	}
-	if err := Ping(context.Background(), p.opts.Dial, p.opts.Placement, "n1", "n2"); err != nil {
+	if err := probe(context.Background(), p, p.opts.Placement); err != nil {
 		t.Errorf("it is up all the same: %v", err)
 	}
 }
@@ -186,7 +186,7 @@ func TestNodeRefusesCallsForAnotherID(t *testing.T) {
 		return p.HandOver(context.Background(), "n2", 0, []storage.State{{Key: "k", Set: stateOf("v")}})
 	}
 	calls["ping"] = func() error {
-		return Ping(context.Background(), p.opts.Dial, p.opts.Placement, "n1", "n2")
+		return probe(context.Background(), p, p.opts.Placement)
 	}
 
 	for name, call := range calls {

@@ -76,6 +76,11 @@ func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest
 		if err != nil {
 			return nil, err
 		}
+
+		from := store.NodeID(r.GetStamp().GetFrom())
+		p.s.Disks.CompareDisks(ctx, from, 0, r.GetFirstDisk())
+		_, firstDisk := p.s.Disks.DiskNumbers(from)
+
 		key := store.Key(r.GetKey())
 		get := p.s.Local.Get
 		if r.GetRecall() {
@@ -84,14 +89,16 @@ func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest
 		set, err := get(ctx, h.Newest().Layout.Partition(key), key)
 		if e, ok := errors.AsType[*storage.RefillError](err); ok && r.GetAcceptsRefill() {
 			refill := &storepb.Refill{Partition: uint32(e.Partition), Stale: true}
-			return &storepb.ReplicaGetReply{State: stateToProto(e.Set), Refill: refill}, nil
+			return &storepb.ReplicaGetReply{State: stateToProto(e.Set), Refill: refill, FirstDisk: firstDisk}, nil
 		}
 		if err != nil {
 			return nil, err
 		}
 
 		disk, ok := p.s.Local.(store.HealthReporter)
-		return &storepb.ReplicaGetReply{State: stateToProto(set), ReadOnly: ok && disk.Healthy() != nil}, nil
+		return &storepb.ReplicaGetReply{
+			State: stateToProto(set), ReadOnly: ok && disk.Healthy() != nil, FirstDisk: firstDisk,
+		}, nil
 	})
 }
 
@@ -153,26 +160,6 @@ func (p peerServer) ReplicaMerge(
 			return nil, err
 		}
 		return &storepb.ReplicaMergeReply{}, nil
-	})
-}
-
-// Ping fails if the node accepts no more writes, so that others send them to a fallback node.
-func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
-	return handlePeerCall(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
-		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {
-			return nil, disk.Healthy()
-		}
-
-		disk := p.s.DescribeDisk()
-		reply := &storepb.PingReply{
-			Id: string(p.s.Self), Cluster: p.s.Placement.Now().Cluster(), Process: p.s.Process,
-			LayoutId: disk.LayoutID, IntactAt: disk.IntactAt, NewNumber: disk.NewNumber,
-		}
-		if r.GetClock() && p.s.Wall != nil {
-			wall := p.s.Wall().UnixNano()
-			reply.WallNanos = &wall
-		}
-		return reply, nil
 	})
 }
 

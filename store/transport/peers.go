@@ -91,6 +91,7 @@ type Peers struct {
 func NewPeers(o PeersOptions) *Peers {
 	o.Timeout = cmp.Or(o.Timeout, time.Second)
 	o.ForwardTimeout = cmp.Or(o.ForwardTimeout, 2*time.Second)
+	o.Disks = cmp.Or[DiskComparer](o.Disks, unknownDisks{})
 	if o.Behind == nil {
 		o.Behind = func(store.NodeID) {}
 	}
@@ -113,6 +114,8 @@ func (p *Peers) get(
 ) (set version.Set, err error) {
 	var reply *storepb.ReplicaGetReply
 	r.Stamp, r.AcceptsRefill = p.stampToProto(at), true
+	_, r.FirstDisk = p.opts.Disks.DiskNumbers(to)
+	ownDisk, refilledDisk := p.opts.Disks.DiskNumbers(p.opts.Self)
 	err = p.read(ctx, to, func(ctx context.Context, c storepb.PeerClient) (err error) {
 		if reply, err = c.ReplicaGet(ctx, r); err == nil {
 			set, err = version.DecodeSet(reply.GetState())
@@ -124,9 +127,19 @@ func (p *Peers) get(
 		d.ReadOnly(to)
 	}
 
+	firstOwn := reply.GetFirstDisk()
+	p.opts.Disks.CompareDisks(ctx, to, 0, firstOwn)
+
 	switch refill := reply.GetRefill(); {
-	case err != nil || refill == nil:
+	case err != nil:
 		return set, err
+	case refill == nil && firstOwn != 0 && firstOwn != ownDisk && refilledDisk != ownDisk:
+		// The read may have counted this node's new disk already, and must not complete a quorum
+		// with it.
+		part := p.opts.Placement.Now().Newest().Layout.Partition(store.Key(r.GetKey()))
+		return version.Set{}, fmt.Errorf("%s: %w", p.opts.Self, &storage.RefillError{Partition: part, Set: set})
+	case refill == nil:
+		return set, nil
 	case !refill.GetStale(): // only release 36a2983 answers while it is fenced
 		return version.Set{}, fmt.Errorf("%s has fenced data: %w", to, store.ErrReadOnly)
 	default:
@@ -286,47 +299,4 @@ func isUnusableReplicaError(err error) bool {
 	err = rpc.Decode(err)
 	return (errors.Is(err, store.ErrReadOnly) || errors.Is(err, store.ErrProtocol) ||
 		errors.Is(err, store.ErrElsewhere)) && !errors.Is(err, store.ErrNoQuorum)
-}
-
-// Ping checks whether a node answers. It fails if another node answers, or one of another cluster.
-// The caller reports the result to the detector. Ping is not a method of Peers, because a detector
-// needs it before there is a Peers.
-func Ping(ctx context.Context, dial Dialer, placement Placement, self, to store.NodeID) error {
-	reply, err := ping(ctx, dial(to), to, &storepb.PingRequest{From: string(self)})
-	ours, theirs := placement.Now().Cluster(), reply.GetCluster()
-	if ours != 0 && theirs != 0 && ours != theirs { // 0: it has not joined yet
-		return fmt.Errorf("ping %s: it belongs to another cluster, started with other members, "+
-			"partitions or replicas: %w", to, store.ErrInvalid)
-	}
-	return err
-}
-
-// Clock returns the wall time of a node that is believed to be up, or the zero time if its release
-// does not report it. The detector does not learn of the result.
-func (p *Peers) Clock(ctx context.Context, peer store.NodeID) (time.Time, error) {
-	if !p.opts.Detector.Up(peer) {
-		return time.Time{}, fmt.Errorf("%s: %w", peer, store.ErrDown)
-	}
-	reply, err := ping(ctx, p.opts.Dial(peer), peer, &storepb.PingRequest{From: string(p.opts.Self), Clock: true})
-	if err != nil || reply.WallNanos == nil {
-		return time.Time{}, err
-	}
-	return time.Unix(0, reply.GetWallNanos()), nil
-}
-
-func ping(
-	ctx context.Context, conn grpc.ClientConnInterface, to store.NodeID, r *storepb.PingRequest,
-) (*storepb.PingReply, error) {
-	if conn == nil {
-		return nil, fmt.Errorf("ping %s: %w", to, store.ErrDown)
-	}
-
-	reply, err := storepb.NewPeerClient(conn).Ping(ctx, r)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("ping %s: %w", to, rpc.Decode(err))
-	case reply.GetId() != string(to):
-		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(), store.ErrInvalid)
-	}
-	return reply, nil
 }

@@ -54,7 +54,9 @@ type messageReader interface {
 // A reserveFunc is a method of admission.Memory that keeps room for work on some bytes.
 type reserveFunc func(sizeBytes int) (release func(), err error)
 
-func (l limitingRegistrar) limitHandler(handle grpc.MethodHandler, mostBytes int, reserve reserveFunc) grpc.MethodHandler {
+func (l limitingRegistrar) limitHandler(
+	handle grpc.MethodHandler, mostBytes int, reserve reserveFunc,
+) grpc.MethodHandler {
 	codec := encoding.GetCodecV2(proto.Name)
 	return func(
 		impl any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor,
@@ -147,8 +149,8 @@ func (l limitingRegistrar) readMessage(stream messageReader, size int, reserve r
 	}
 }
 
-// refuseUnread fails a call whose request was not decoded. The interceptors see the call, so that it
-// is authorized and counted like any other.
+// refuseUnread fails a call whose request was not decoded. The interceptors see the call, so that
+// it is authorized and counted like any other.
 func refuseUnread(ctx context.Context, intercept grpc.UnaryServerInterceptor, reason error) (any, error) {
 	refuse := func(ctx context.Context, _ any) (any, error) {
 		return withOutcomeTrailer(ctx)(nil, rpc.Encode(reason, incomingRequestID(ctx)))

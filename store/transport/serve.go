@@ -15,6 +15,17 @@ import (
 	"cartwheel/store/rpc"
 )
 
+// A Purpose says what a call wants of a node.
+type Purpose int
+
+// The purposes of calls.
+const (
+	ToCoordinate Purpose = iota // a request of a client, which another node may have forwarded
+	ToReplicate                 // another node reads or writes records
+	ToPing
+	ToGossip
+)
+
 // handleCoordinatorCall runs a handler that coordinates a request, which may come from a client or
 // from another node. While the node is being drained it refuses; the caller then asks another node.
 func handleCoordinatorCall[Reply any](
@@ -25,11 +36,11 @@ func handleCoordinatorCall[Reply any](
 	defer s.drainableCalls.Add(-1)
 	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (*Reply, error) {
 		if op == opForward {
-			if err := s.checkCaller(ctx); err != nil {
+			if err := s.checkCaller(ctx, op); err != nil {
 				return nil, err
 			}
 		}
-		if err := s.CheckNotFenced(); err != nil {
+		if err := s.CheckServes(ctx, ToCoordinate); err != nil {
 			return nil, fmt.Errorf("%v; see 'cartwheelctl status': %w", err, store.ErrDown) // clients try another node
 		}
 		if s.draining.Load() {
@@ -39,27 +50,39 @@ func handleCoordinatorCall[Reply any](
 	})
 }
 
-// opForward is the only call of the service Peer that coordinates a request.
-const opForward = "forward"
+// The calls of the service Peer whose purpose is not, or not only, ToReplicate.
+const (
+	opForward = "forward"
+	opPing    = "ping"
+	opGossip  = "gossip"
+)
 
 // handlePeerCall runs the handler of a call from another node.
 func handlePeerCall[Reply any](
 	ctx context.Context, s *Server, op string, f func(context.Context) (*Reply, error),
 ) (*Reply, error) {
 	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (*Reply, error) {
-		if err := s.checkCaller(ctx); err != nil {
+		if err := s.checkCaller(ctx, op); err != nil {
 			return nil, err
 		}
 		return f(ctx)
 	})
 }
 
-func (s *Server) checkCaller(ctx context.Context) error {
+func (s *Server) checkCaller(ctx context.Context, op string) error {
 	if err := s.Protocol.checkCompatible(ctx, s.Self); err != nil {
 		s.incompatibleCalls.Add(1)
 		return err
 	}
-	if err := s.CheckNotFenced(); err != nil {
+
+	purpose := ToReplicate
+	switch op {
+	case opPing:
+		purpose = ToPing
+	case opGossip:
+		purpose = ToGossip
+	}
+	if err := s.CheckServes(ctx, purpose); err != nil {
 		return err
 	}
 	return checkTarget(ctx, s.Self, s.Placement.Now().Cluster())

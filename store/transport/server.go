@@ -72,10 +72,10 @@ type Services struct {
 	Disks       DiskComparer // default none
 	// DescribeDisk returns what replies to Ping say about the disk; default nothing.
 	DescribeDisk func() trust.PeerDisk
-	// CheckNotFenced returns the error with which the node refuses all calls of clients and peers,
-	// or nil; default none.
-	CheckNotFenced func() error
-	Behind         func(peer store.NodeID) // see PeersOptions
+	// CheckServes returns the error with which the node refuses a call, or nil. It may wait, but
+	// not beyond the end of ctx. Default: the node serves all calls.
+	CheckServes func(ctx context.Context, purpose Purpose) error
+	Behind      func(peer store.NodeID) // see PeersOptions
 
 	// Arrived waits until sizeBytes bytes from another node can be stored without slowing down
 	// clients, or returns the error of ctx. It is called only for data that no client waits for;
@@ -96,8 +96,9 @@ func (s Services) withDefaults() Services {
 		s.BatchBytes = fetchSizeBytesMax
 	}
 	s.Arrived = option.Admit(s.Arrived)
-	if s.CheckNotFenced == nil {
-		s.CheckNotFenced = func() error { return nil }
+	s.Disks = cmp.Or[DiskComparer](s.Disks, unknownDisks{})
+	if s.CheckServes == nil {
+		s.CheckServes = func(context.Context, Purpose) error { return nil }
 	}
 	if s.DescribeDisk == nil {
 		s.DescribeDisk = func() trust.PeerDisk { return trust.PeerDisk{} }

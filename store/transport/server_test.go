@@ -282,7 +282,7 @@ func TestPeersReachTheServer(t *testing.T) {
 		}
 	}
 
-	if err := Ping(ctx, p.opts.Dial, s.Placement, "n1", "n2"); err != nil {
+	if err := probe(ctx, p, s.Placement); err != nil {
 		t.Error(err)
 	}
 	if got := b.takeResults(); slices.Contains(got, "failed") {
@@ -400,12 +400,12 @@ func TestPingFindsNodesThatDoNotBelong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := Ping(context.Background(), p.opts.Dial, placement.New(transition.New(other)), "n1", "n2"); err == nil {
+	if err := probe(context.Background(), p, placement.New(transition.New(other))); err == nil {
 		t.Error("a node of another cluster passed")
 	}
 
 	s.Self = "n4"
-	if err := Ping(context.Background(), p.opts.Dial, s.Placement, "n1", "n2"); err == nil {
+	if err := probe(context.Background(), p, s.Placement); err == nil {
 		t.Error("a node of another name passed")
 	}
 }
@@ -545,4 +545,10 @@ func TestCloseJoinsHandlersAndRefusesLaterCalls(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+// probe pings n2 as a node with some layout.
+func probe(ctx context.Context, p *Peers, placement Placement) error {
+	_, err := Pinger{Self: "n1", Placement: placement, Dial: p.opts.Dial}.Ping(ctx, "n2", false)
+	return err
 }

@@ -218,7 +218,7 @@ func (g GossipPeers) Gossip(ctx context.Context, to store.Member, m gossip.Messa
 }
 
 func (p peerServer) Gossip(ctx context.Context, r *storepb.GossipRequest) (*storepb.GossipReply, error) {
-	return handlePeerCall(ctx, p.s, "gossip", func(ctx context.Context) (*storepb.GossipReply, error) {
+	return handlePeerCall(ctx, p.s, opGossip, func(ctx context.Context) (*storepb.GossipReply, error) {
 		m, err := p.s.Gossip.Receive(ctx, gossip.Message{
 			From:   rpc.MemberOf(r.GetFrom()),
 			Digest: r.GetDigest(), History: r.GetHistory(),

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,6 +31,10 @@ type backupResultJSON struct {
 	Error   string `json:"error,omitempty"`
 }
 
+// backupTimeout replaces the default of --timeout for a copy, in which a member reads all its
+// files. Keepalive still ends the wait for a member that has stopped answering.
+const backupTimeout = time.Hour
+
 func backupCommand(g *globalFlags) *cobra.Command {
 	partition := -1
 	cmd := &cobra.Command{
@@ -37,20 +44,25 @@ func backupCommand(g *globalFlags) *cobra.Command {
 		Long: "Make every member copy all its data to backups/NAME in its data directory, while it serves.\n" +
 			"The copies show slightly different moments. 'cartwheeld --restore DIR' starts a node from one of them.\n" +
 			"Anti-entropy then brings the writes that the backup lacks. " +
-			"The command fails if a copy is missing or incomplete.\n\n" +
+			"The command fails if a copy is missing or incomplete.\n" +
+			"Each member reads its copy for the checksums, so --timeout defaults to an hour.\n\n" +
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
-		RunE: func(cmd *cobra.Command, args []string) error {
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			var id uint64
 			if !cmd.Flags().Changed("partition") {
-				if err := g.checkBackupNameIsUnused(cmd.Context(), args[0]); err != nil {
+				if id, err = g.newBackupID(cmd.Context(), args[0]); err != nil {
 					return err
+				}
+				if !cmd.Flags().Changed("timeout") {
+					g.timeout = backupTimeout
 				}
 			}
 
 			backups, err := g.runBackupOrRestore(cmd, partition, func(
 				ctx context.Context, a *client.Admin,
 			) (backupResultJSON, error) {
-				return backUpMember(ctx, a, args[0], partition)
+				return backUpMember(ctx, a, args[0], id, partition)
 			})
 			if backups == nil {
 				return err
@@ -77,28 +89,37 @@ func backupCommand(g *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// checkBackupNameIsUnused prevents a backup whose copies are from different times. Restored
-// together, the older ones would bring deleted values back.
-func (g *globalFlags) checkBackupNameIsUnused(ctx context.Context, name string) error {
+// newBackupID returns the id for the copies of a backup. It refuses a name that is in use, which
+// would leave copies from different times under one name.
+func (g *globalFlags) newBackupID(ctx context.Context, name string) (uint64, error) {
+	var random [8]byte
+	_, _ = rand.Read(random[:]) // it never fails
+	id := binary.BigEndian.Uint64(random[:])
+
 	answers, err := queryAllStatuses(ctx, g)
 	for _, a := range answers {
 		if slices.Contains(a.status.Backups, name) {
-			return fmt.Errorf("%s has a backup %q already: choose another name", a.member.ID, name)
+			return 0, fmt.Errorf("%s has a backup %q already: choose another name", a.member.ID, name)
+		}
+		if a.err == nil && !a.status.StoresBackupIDs {
+			id = 0 // during an upgrade, because the copies must agree
 		}
 	}
-	return err
+	return id, err
 }
 
 // backUpMember copies all data of a member, or one partition if that is not negative. It returns an
 // incomplete copy together with an error.
-func backUpMember(ctx context.Context, a *client.Admin, name string, partition int) (b backupResultJSON, err error) {
+func backUpMember(
+	ctx context.Context, a *client.Admin, name string, id uint64, partition int,
+) (b backupResultJSON, err error) {
 	status, err := a.Status(ctx)
 	if err != nil {
 		return b, err
 	}
 
 	if partition < 0 {
-		b.Dir, b.Bytes, err = a.Backup(ctx, name)
+		b.Dir, b.Bytes, err = a.BackupWithID(ctx, name, id)
 	} else {
 		var f client.Archive
 		f, err = a.Archive(ctx, name, ring.Partition(partition))

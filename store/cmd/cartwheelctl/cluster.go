@@ -336,6 +336,8 @@ func memberStateText(s client.Status) string {
 		return "fenced"
 	case s.Unconfirmed:
 		return "unconfirmed"
+	case s.Conflict:
+		return "conflict: " + s.Fault
 	case s.Fault != "":
 		return "read only: " + s.Fault
 	case s.Damage != "":

@@ -6,7 +6,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"maps"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -506,5 +509,30 @@ func TestDefaultServerIsTheListeningOne(t *testing.T) {
 	_ = l.Close()
 	if got := firstListeningAddress([]string{nobody, here}); got != nobody {
 		t.Errorf("nobody listens: got %s, want the first, %s", got, nobody)
+	}
+}
+
+func TestBackupGivesItsCopiesOneRandomID(t *testing.T) {
+	at := startCluster(t)
+	copiesByID := map[string]int{}
+	for _, name := range []string{"monday", "tuesday"} {
+		out, _, err := runCtl(t, append([]string{"backup", name, "--json"}, at...)...)
+		var copies []backupResultJSON
+		if err := errors.Join(err, json.Unmarshal([]byte(out), &copies)); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, c := range copies {
+			var list struct{ ID string }
+			text, err := os.ReadFile(filepath.Join(c.Dir, "backup.json"))
+			if err := errors.Join(err, json.Unmarshal(text, &list)); err != nil {
+				t.Fatal(err)
+			}
+			copiesByID[list.ID]++
+		}
+	}
+
+	if got := slices.Collect(maps.Values(copiesByID)); !slices.Equal(got, []int{3, 3}) || copiesByID["0"] > 0 {
+		t.Errorf("got the copies %v by id, want two ids with three each", copiesByID)
 	}
 }

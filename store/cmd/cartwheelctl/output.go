@@ -116,6 +116,7 @@ type (
 		DamagedDirs   []string          `json:"damaged_dirs,omitempty"`
 		Fenced        bool              `json:"fenced,omitempty"`
 		Unconfirmed   bool              `json:"unconfirmed,omitempty"`
+		Conflict      bool              `json:"conflict,omitempty"`
 		Quarantined   []store.Key       `json:"quarantined,omitempty"`
 		UptimeNanos   int64             `json:"uptime_nanos"`
 		Wall          time.Time         `json:"wall"` // the member's own clock
@@ -150,6 +151,7 @@ func newStatusJSON(member store.NodeID, s client.Status) statusJSON {
 		DamagedDirs:   s.DamagedDirs,
 		Fenced:        s.Fenced,
 		Unconfirmed:   s.Unconfirmed,
+		Conflict:      s.Conflict,
 		Quarantined:   s.Quarantined,
 		UptimeNanos:   int64(s.Uptime),
 		Wall:          s.Wall.UTC(),

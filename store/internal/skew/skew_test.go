@@ -42,9 +42,43 @@ func TestMajorityDecidesTheTime(t *testing.T) {
 		if !ok {
 			passed = at(unknown)
 		}
-		got := [3]int64{v.clampToMajority(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
+		agreed, _ := v.agreed(at(c.own))
+		got := [3]int64{agreed.Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
 		if want := [3]int64{c.agreed, c.passed, c.median}; got != want {
 			t.Errorf("%s: agreed, passed and median are %v, want %v", c.name, got, want)
+		}
+	}
+}
+
+func TestBoundsCoverAllKnownClocksWithoutAMajority(t *testing.T) {
+	votes := func(majority int, seconds []int64) clockVotes {
+		v := clockVotes{majority: majority}
+		for _, s := range seconds {
+			v.peerOrigins = append(v.peerOrigins, time.Unix(s, 0))
+		}
+		return v
+	}
+
+	for _, c := range []struct {
+		name         string
+		majority     int
+		own          int64
+		recent, last []int64
+		want         [2]int64
+	}{
+		{"no peer is known", 2, 50, nil, nil, [2]int64{50, 50}},
+		{"the only peer agrees", 2, 50, []int64{51}, []int64{51}, [2]int64{50, 50}},
+		{"the only peer is ahead", 2, 10, []int64{50}, []int64{50}, [2]int64{10, 50}},
+		{"the only peer is behind", 2, 90, []int64{50}, []int64{50}, [2]int64{50, 90}},
+		{"own is the median", 2, 50, []int64{10, 90}, []int64{10, 90}, [2]int64{50, 50}},
+		{"a stopped peer has agreed", 2, 50, []int64{10}, []int64{10, 50}, [2]int64{50, 50}},
+		{"stopped peers were ahead", 2, 10, nil, []int64{50, 50}, [2]int64{10, 50}},
+		{"two against two of five", 3, 10, []int64{10, 50, 50}, []int64{10, 50, 50}, [2]int64{10, 50}},
+		{"a recent majority overrules", 2, 10, []int64{50, 50}, []int64{50, 50}, [2]int64{50, 50}},
+	} {
+		earliest, latest := votes(c.majority, c.recent).bounds(time.Unix(c.own, 0), votes(c.majority, c.last))
+		if got := [2]int64{earliest.Unix(), latest.Unix()}; got != c.want {
+			t.Errorf("%s: got the bounds %v, want %v", c.name, got, c.want)
 		}
 	}
 }

@@ -13,19 +13,49 @@ type clockVotes struct {
 	peerOrigins []time.Time // the known origins, in ascending order
 }
 
-// clampToMajority returns own, unless a majority is ahead of it, or behind it, by more than the
-// tolerance. Then it returns the nearest clock of that majority.
-func (v clockVotes) clampToMajority(own time.Time) time.Time {
-	if v.majority == 0 || len(v.peerOrigins) < v.majority {
-		return own
+// agreed returns own, unless a majority is ahead of it, or behind it, by more than the tolerance.
+// Then it returns the nearest clock of that majority. It returns false if the unknown clocks could
+// change the result.
+func (v clockVotes) agreed(own time.Time) (time.Time, bool) {
+	isAhead := func(t time.Time) bool { return t.Sub(own) > Tolerance }
+	isBehind := func(t time.Time) bool { return own.Sub(t) > Tolerance }
+
+	known, m := v.peerOrigins, v.majority
+	switch {
+	case m <= 1:
+		return own, true
+	case len(known) >= m && isAhead(known[len(known)-m]):
+		return known[len(known)-m], true
+	case len(known) >= m && isBehind(known[m-1]):
+		return known[m-1], true
 	}
-	if ahead := v.peerOrigins[len(v.peerOrigins)-v.majority]; ahead.Sub(own) > Tolerance {
-		return ahead
+
+	// With this node, a majority is not ahead, and a majority is not behind.
+	return own, len(known) >= m-1 && !isAhead(known[m-2]) && !isBehind(known[len(known)-m+1])
+}
+
+// bounds returns the earliest and the latest clock that may be right. They differ only while no
+// majority decides. last has all clocks that were ever known, including those of v.
+func (v clockVotes) bounds(own time.Time, last clockVotes) (earliest, latest time.Time) {
+	if agreed, ok := v.agreed(own); ok {
+		return agreed, agreed
 	}
-	if behind := v.peerOrigins[v.majority-1]; own.Sub(behind) > Tolerance {
-		return behind
+	// An old answer may confirm this node's clock, so that a wrong peer gains nothing when another
+	// one stops. It never overrules that clock, which may have been corrected since.
+	if agreed, ok := last.agreed(own); ok && agreed.Equal(own) {
+		return own, own
 	}
-	return own
+
+	earliest, latest = own, own
+	if known := last.peerOrigins; len(known) > 0 {
+		if own.Sub(known[0]) > Tolerance {
+			earliest = known[0]
+		}
+		if known[len(known)-1].Sub(own) > Tolerance {
+			latest = known[len(known)-1]
+		}
+	}
+	return earliest, latest
 }
 
 // reachedByMajority returns the latest time that a majority has reached, or false if too few clocks

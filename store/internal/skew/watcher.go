@@ -21,7 +21,7 @@ const (
 	retryInterval = 250 * time.Millisecond // a peer that has not answered yet is asked this often
 	// polling intervals for a peer whose clock agrees with ours, and for one whose clock does not
 	pollInterval, skewedPollInterval = 5 * time.Second, time.Second
-	peerTimeMaxAge                   = 10 * time.Second // an older answer does not count
+	peerTimeMaxAge                   = 10 * time.Second // an older answer is no vote
 )
 
 // Options of a [Watcher]. All are required.
@@ -41,12 +41,18 @@ type PeerTimeFunc func(context.Context, store.NodeID) (time.Time, error)
 type Watcher struct {
 	opts   Options
 	log    *slog.Logger
-	votes  atomic.Pointer[clockVotes]
+	votes  atomic.Pointer[publishedVotes]
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
 	mu    sync.Mutex   // guards peers; never held during a wait
 	peers []*peerClock // in the order of SetMembers
+}
+
+// publishedVotes are the recent answers, and the last answer of each peer, however old.
+type publishedVotes struct {
+	clockVotes
+	last clockVotes
 }
 
 type peerClock struct {
@@ -55,14 +61,15 @@ type peerClock struct {
 	answeredAt time.Duration // when the last answer arrived
 	rtt        time.Duration // how long it took
 	// lower bound of the peer's wall time when the monotonic clock was zero; zero: unknown
-	origin time.Time
-	skewed bool // a warning about its clock has been logged
+	origin     time.Time
+	lastOrigin time.Time // the same, but kept when the answer has become too old
+	skewed     bool      // a warning about its clock has been logged
 }
 
 // New returns a Watcher that knows no members yet.
 func New(o Options) *Watcher {
 	w := &Watcher{opts: o, log: o.Logger.With("component", "skew"), cancel: func() {}}
-	w.votes.Store(&clockVotes{})
+	w.votes.Store(&publishedVotes{})
 	return w
 }
 
@@ -111,13 +118,19 @@ func (w *Watcher) SetMembers(members []store.NodeID) {
 
 // publishVotes publishes the votes. The caller must hold the lock.
 func (w *Watcher) publishVotes() {
-	v := clockVotes{majority: (len(w.peers)+1)/2 + 1}
+	majority := (len(w.peers)+1)/2 + 1
+	v := publishedVotes{clockVotes{majority: majority}, clockVotes{majority: majority}}
 	for _, p := range w.peers {
 		if !p.origin.IsZero() {
 			v.peerOrigins = append(v.peerOrigins, p.origin)
 		}
+		if !p.lastOrigin.IsZero() {
+			v.last.peerOrigins = append(v.last.peerOrigins, p.lastOrigin)
+		}
 	}
+
 	slices.SortFunc(v.peerOrigins, time.Time.Compare)
+	slices.SortFunc(v.last.peerOrigins, time.Time.Compare)
 	w.votes.Store(&v)
 }
 
@@ -137,19 +150,22 @@ func (w *Watcher) pollPeers(ctx context.Context, ask PeerTimeFunc) {
 	ctx, cancel := context.WithTimeout(ctx, Tolerance)
 	defer cancel()
 	var asked sync.WaitGroup
-	for _, p := range w.duePeers() {
-		asked.Go(func() {
-			began := w.opts.Now()
-			if wall, err := ask(ctx, p.id); err == nil {
-				w.recordPeerTime(p, wall, began)
-			}
-		})
+	for _, id := range w.duePeers() {
+		asked.Go(func() { w.Poll(ctx, id, ask) })
 	}
 	asked.Wait()
 }
 
+// Poll asks one peer now, and waits for its answer.
+func (w *Watcher) Poll(ctx context.Context, id store.NodeID, ask PeerTimeFunc) {
+	began := w.opts.Now()
+	if wall, err := ask(ctx, id); err == nil {
+		w.recordPeerTime(id, wall, began)
+	}
+}
+
 // duePeers forgets old answers, and returns the peers to ask now.
-func (w *Watcher) duePeers() (due []*peerClock) {
+func (w *Watcher) duePeers() (due []store.NodeID) {
 	own, now := w.readOwnClock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -164,20 +180,27 @@ func (w *Watcher) duePeers() (due []*peerClock) {
 			every = skewedPollInterval
 		}
 		if !p.answered || now-p.answeredAt >= every {
-			due = append(due, p)
+			due = append(due, p.id)
 		}
 	}
 	return due
 }
 
 // recordPeerTime records a peer's answer, and logs when the clocks start or stop disagreeing.
-func (w *Watcher) recordPeerTime(p *peerClock, wall time.Time, began time.Duration) {
+func (w *Watcher) recordPeerTime(id store.NodeID, wall time.Time, began time.Duration) {
 	own, now := w.readOwnClock()
 	if now-began > Tolerance {
 		return
 	}
 
 	w.mu.Lock()
+	at := slices.IndexFunc(w.peers, func(p *peerClock) bool { return p.id == id })
+	if at < 0 { // it is no member any more
+		w.mu.Unlock()
+		return
+	}
+
+	p := w.peers[at]
 	was, offset := p.skewed, time.Duration(0)
 	p.answered, p.answeredAt, p.rtt, p.origin = true, now, now-began, time.Time{}
 	if !wall.IsZero() {
@@ -186,7 +209,7 @@ func (w *Watcher) recordPeerTime(p *peerClock, wall time.Time, began time.Durati
 	}
 
 	skewed := offset.Abs() > Tolerance
-	p.skewed = skewed
+	p.skewed, p.lastOrigin = skewed, p.origin
 	w.publishVotes()
 	w.mu.Unlock()
 
@@ -199,10 +222,34 @@ func (w *Watcher) recordPeerTime(p *peerClock, wall time.Time, began time.Durati
 	}
 }
 
-// Now returns the node's own time or, if a majority of the members disagree with it, theirs.
+// Now returns the time by which values have expired: the node's own or, if a majority of the
+// members disagree with it, theirs. While no majority decides, it returns that of the earliest
+// known clock.
 func (w *Watcher) Now() time.Time {
+	earliest, _ := w.bounds()
+	return earliest
+}
+
+// Latest returns the time from which a time to live counts. It is Now, except that it follows the
+// latest known clock while no majority decides. So a wrong clock makes values expire late, not
+// early.
+func (w *Watcher) Latest() time.Time {
+	_, latest := w.bounds()
+	return latest
+}
+
+func (w *Watcher) bounds() (earliest, latest time.Time) {
 	own, now := w.readOwnClock()
-	return w.votes.Load().clampToMajority(own).Add(now)
+	v := w.votes.Load()
+	earliest, latest = v.bounds(own, v.last)
+	return earliest.Add(now), latest.Add(now)
+}
+
+// HasMajority reports whether the recent answers of a majority decide the time.
+func (w *Watcher) HasMajority() bool {
+	own, _ := w.readOwnClock()
+	_, ok := w.votes.Load().agreed(own)
+	return ok
 }
 
 // Passed returns the latest time that the clocks of a majority of the members have reached. If too

@@ -96,4 +96,5 @@ type PeerDisk struct {
 	LayoutID  uint64 // the id of its newest layout version; 0: it has not joined a cluster
 	IntactAt  uint64 // its newest layout version, if its disk lacks nothing; otherwise 0
 	NewNumber uint64 // its node number, if no write with that number can have been collected; otherwise 0
+	IsBlank   bool   // it has no data, and has yet to meet some of its first members
 }

@@ -24,6 +24,30 @@ func (h History) Stamp() Stamp {
 // History.
 func (h History) Cluster() uint64 { return h.cluster }
 
+// A Lineage is a summary of a history, which can show that two nodes do not belong together.
+type Lineage struct {
+	Cluster uint64 // 0: the node has not joined one
+	Settled Stamp  // the oldest live version; zero: unknown
+}
+
+// Lineage returns the summary of the history.
+func (h History) Lineage() Lineage {
+	if !h.Joined() {
+		return Lineage{}
+	}
+	return Lineage{h.cluster, Stamp{h.Oldest().Number, h.Oldest().ID}}
+}
+
+// IsOtherCluster reports whether both have joined a cluster, and not the same one.
+func (l Lineage) IsOtherCluster(o Lineage) bool {
+	return l.Cluster != 0 && o.Cluster != 0 && l.Cluster != o.Cluster
+}
+
+// Contradicts reports whether the summaries prove that the two histories do not merge.
+func (l Lineage) Contradicts(o Lineage) bool {
+	return l.IsOtherCluster(o) || l.Settled.Number == o.Settled.Number && l.Settled.ID != o.Settled.ID
+}
+
 // Knows reports whether v is live. It compares the id, because two versions can have the same
 // number.
 func (h History) Knows(v Version) bool {

@@ -31,8 +31,9 @@ func hashName(name string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(name
 //
 // The result continues the history that an empty disk begins with the same name and members. So all
 // nodes compute the same history, although their backups may know different sweeps, and it never
-// merges with h. It begins with a sweep, which every other disk has missed.
-func (h History) Restored(name string, members []store.Member) (History, error) {
+// merges with h. It begins with a sweep, which every other disk has missed. The id of that sweep
+// depends on backupID, so the results for different backups do not merge either.
+func (h History) Restored(name string, members []store.Member, backupID uint64) (History, error) {
 	switch {
 	case !h.Joined():
 		return h, fmt.Errorf("the backup belongs to no cluster: %w", store.ErrInvalid)
@@ -50,7 +51,7 @@ func (h History) Restored(name string, members []store.Member) (History, error) 
 	}
 
 	restored := NewNamed(name, initial)
-	sweep := newVersion(restored.cluster^h.cluster, 2, Sweep, l, nil)
+	sweep := newVersion(restored.cluster^h.cluster^backupID, 2, Sweep, l, nil)
 	restored.live, restored.swept = []Version{sweep}, sweep.Number
 	for _, m := range members {
 		restored.ack = withRaisedEntry(restored.ack, m.ID, sweep.Number)

@@ -1,6 +1,7 @@
 package invariant
 
 import (
+	"cmp"
 	"context"
 	"path"
 	"slices"
@@ -67,6 +68,7 @@ type servedCall struct {
 func (ps *processState) monitorInterceptorAfter(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 		watched := func(ctx context.Context, req any) (any, error) {
+			ps.awaitRollCall(ctx, req)
 			v := &servedCall{method: path.Base(info.FullMethod), req: req, ofClient: requestID(ctx) != ""}
 			ps.runLockedIfAlive(func() {
 				v.began, v.layoutsAtStart, v.drained = ps.now, ps.layouts(), ps.draining
@@ -85,6 +87,30 @@ func (ps *processState) monitorInterceptorAfter(outer grpc.UnaryServerIntercepto
 		}
 		return outer(ctx, req, info, watched)
 	}
+}
+
+// awaitRollCall lets a call wait for the node's roll call before the monitor sees it begin. Until
+// then the call holds no layout, and makes no calls.
+func (ps *processState) awaitRollCall(ctx context.Context, req any) {
+	var purpose transport.Purpose
+	switch req.(type) {
+	case *storepb.GetRequest, *storepb.PutRequest, *storepb.DeleteRequest, *storepb.ListRequest,
+		*storepb.ForwardRequest:
+		purpose = transport.ToCoordinate
+	case stampedRequest:
+		purpose = transport.ToReplicate
+	default:
+		return
+	}
+
+	began := ps.Now()
+	_ = ps.node.AwaitRollCall(ctx, purpose) // the call gets the same error
+	ps.runLockedIfAlive(func() {
+		// A node that hears of another cluster meanwhile begins a second roll call.
+		if ps.isHealthy() && ps.runTimeSince(began) > 2*cmp.Or(ps.config.ReplicaTimeout, time.Second) {
+			ps.recordViolation(availableWhenReachable, "a call waited for its roll call for %v", ps.now-began)
+		}
+	})
 }
 
 // A monitoredConn wraps a connection so that the monitor sees a node's outgoing calls.
