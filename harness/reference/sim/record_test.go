@@ -43,7 +43,10 @@ func TestTraceClassifiesMessages(t *testing.T) {
 	var all []trace.Line
 
 	// Several seeds, since not every run has a read repair.
-	for seed := uint64(1); seed <= 4; seed++ {
+	lacksRepair := func() bool {
+		return !slices.ContainsFunc(all, func(l trace.Line) bool { return l.What == trace.Repair })
+	}
+	for seed := uint64(1); seed <= 4 || seed < 30 && lacksRepair(); seed++ {
 		lines, tally := recordedCartLoad(t, Options{Seed: seed}, true)
 		if n := countMessages(lines); uint64(n) < tally.Packets {
 			t.Errorf("seed %d: %d messages in the trace, of %d packets; want at least one for each packet",
@@ -77,7 +80,7 @@ func TestTraceClassifiesMessages(t *testing.T) {
 		t.Errorf("want %v, got %v", want, fates)
 	}
 
-	for seed := uint64(10); seed < 13; seed++ {
+	for seed := uint64(10); seed < 13 || seed < 40 && lacksRepair(); seed++ {
 		lines, _ := recordedCartLoad(t, Options{Seed: seed, GRPC: true}, true)
 		all = append(all, lines...)
 	}
