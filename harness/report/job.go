@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -78,62 +77,4 @@ func readCurrentJob(results fs.FS, runs []runRow) *Job {
 		return nil
 	}
 	return &job
-}
-
-// A jobView is a job as its page shows it.
-type jobView struct {
-	Job
-	Tables []specTable
-}
-
-// A specTable has the rows of a [SpecGroup].
-type specTable struct {
-	Title string
-	Rows  []specRow
-}
-
-// A specRow is a spec on one cluster. The job's summary counts specs and runs in the same way.
-type specRow struct {
-	SpecRun
-	Name, Sentence, Where string
-	Run                   *runRow // nil if the results folder lacks it
-}
-
-// newJobView returns the view of a job, and the runs that do not belong to the job.
-func newJobView(job Job, runs []runRow) (*jobView, []runRow) {
-	view, others := &jobView{Job: job}, slices.Clone(runs)
-	for _, group := range job.Groups {
-		table := specTable{Title: group.Title}
-		for _, spec := range group.Specs {
-			table.Rows = append(table.Rows, spec.rows()...)
-		}
-
-		for i, row := range table.Rows {
-			isOwn := func(r runRow) bool { return row.Page != "" && path.Dir(r.Link) == path.Dir(row.Page) }
-			if at := slices.IndexFunc(others, isOwn); at >= 0 {
-				table.Rows[i].Run = new(others[at])
-				others = slices.Delete(others, at, at+1)
-			}
-		}
-		view.Tables = append(view.Tables, table)
-	}
-	return view, others
-}
-
-// rows returns a row for each cluster on which the spec has ended, and at least one.
-func (s JobSpec) rows() (rows []specRow) {
-	add := func(run SpecRun, where string) {
-		rows = append(rows, specRow{SpecRun: run, Name: s.Name, Sentence: s.Sentence, Where: where})
-	}
-
-	if s.Simulated != (SpecRun{}) {
-		add(s.Simulated, "in simulation")
-	}
-	if s.Real != (SpecRun{}) {
-		add(s.Real, "on real nodes")
-	}
-	if rows == nil {
-		add(SpecRun{}, "")
-	}
-	return rows
 }

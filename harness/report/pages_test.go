@@ -106,11 +106,11 @@ func TestPagesInABrowser_Slow(t *testing.T) {
 	t.Run("job", func(t *testing.T) {
 		page := open(t, IndexFile)
 		page.Expect(`text("h1")`, "failed 1 passed, 1 failed.")
-		page.Expect(`text("#failures h3, .specs tbody th, .specs td")`,
-			"FAILED: cart|Siblings|cart|no add is lost|in simulation|valid|cart|no add is lost|on real nodes|FAILED")
+		page.Expect(`text("#failures h3, .specs h2, .specs td:not([data-is]), .specs .pill")`,
+			"FAILED: cart|Siblings|cart|no add is lost|valid|FAILED")
 		page.Expect(`all(".choice").map(box => box.dataset.link).join()`,
 			"valid/index.html,failing/index.html,scenario/index.html")
-		page.Expect(`text(".tile b")`, "all|0|0|1|0")
+		page.Expect(`text("a.tile b")`, "all|0|0|1|0")
 		page.ExpectHostileText()
 		page.ExpectIntactPage()
 

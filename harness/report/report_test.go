@@ -385,7 +385,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	}
 
 	for only, want := range map[string]int{"found": 1, "invalid": 0, "": 1} {
-		if got := len(newRunListPage(dir, nil, runs, only).Figures); got != want {
+		if got := len(newRunListPage(dir, os.DirFS(dir), runs, only).Figures); got != want {
 			t.Errorf("%d runs are %q, want %d", got, only, want)
 		}
 	}

@@ -70,6 +70,8 @@ type runRow struct {
 	Place    int // index in [runListPage.Figures]
 	page     bool
 	figures  []Figure
+
+	verifiedFaults int
 }
 
 // forEachRun calls yield for each run under results, with its folder. Runs that are in progress,
@@ -115,6 +117,11 @@ func listRuns(results fs.FS) ([]runRow, error) {
 			Started: res.Started, Ops: outcomeCounts(res.Stats).Total(), figures: ComparableFigures(res),
 		}
 		run.Plan.Schedule = nil
+		for _, f := range res.Faults {
+			if f.Evidence.IsVerified() {
+				run.verifiedFaults++
+			}
+		}
 		if len(res.Reasons) > 0 {
 			run.Headline = plaintext.Truncate(withoutExample(res.Reasons[0], res.Findings), figureTextLenMax)
 		}
@@ -129,18 +136,15 @@ func listRuns(results fs.FS) ([]runRow, error) {
 	return runs, err
 }
 
-// newRunListPage builds the page's data. job is optional. If only is set, the sections include only
-// the runs of that class.
-func newRunListPage(root string, job *Job, runs []runRow, only string) runListPage {
+// newRunListPage builds the page's data. root names the results folder. If only is set, the sections
+// include only the runs of that class.
+func newRunListPage(root string, results fs.FS, runs []runRow, only string) runListPage {
 	l := runListPage{Root: root, Only: only}
-	if job != nil {
+	if job := readCurrentJob(results, runs); job != nil {
 		l.Job, runs = newJobView(*job, runs)
-		for _, table := range l.Job.Tables {
-			for _, row := range table.Rows {
-				if row.Run != nil {
-					row.Run.Place = l.addFigures(row.Run.figures)
-				}
-			}
+		l.Job.addPicture(results)
+		for _, run := range l.Job.Runs {
+			run.Place = l.addFigures(run.figures)
 		}
 	}
 
@@ -288,6 +292,6 @@ func WriteRunList(results string) (err error) {
 		}
 	}
 
-	page := newRunListPage(filepath.Base(results), readCurrentJob(os.DirFS(results), runs), runs, "")
+	page := newRunListPage(filepath.Base(results), os.DirFS(results), runs, "")
 	return WritePage(file, templateFiles, "runs.html", page)
 }

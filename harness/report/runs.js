@@ -68,6 +68,7 @@
 
   const only = new URLSearchParams(location.search).get("verdict");
   if (only) {
+    document.querySelector("body > main").prepend(hint, section);
     document.getElementById("job")?.remove();
     for (const row of document.querySelectorAll(".runs tr[class]")) row.hidden = row.className !== only;
     for (const part of document.querySelectorAll(".runs tbody, .shown")) {

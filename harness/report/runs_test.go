@@ -115,7 +115,7 @@ func TestThousandRunsFitIntoAPage(t *testing.T) {
 		})
 	}
 
-	page, err := RenderPage(templateFiles, "runs.html", newRunListPage("results", nil, runs, ""))
+	page, err := RenderPage(templateFiles, "runs.html", newRunListPage("results", os.DirFS(t.TempDir()), runs, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ func Handler(results string) (http.Handler, error) {
 			return
 		}
 
-		list := newRunListPage(results, readCurrentJob(root.FS(), runs), runs, r.FormValue("verdict"))
+		list := newRunListPage(results, root.FS(), runs, r.FormValue("verdict"))
 		page, err := RenderPage(templateFiles, "runs.html", list)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)

@@ -203,7 +203,9 @@ func (sr suiteRunner) runSpecInSubprocess(ctx context.Context, s spec) error {
 		c.Env = append(c.Env, mark.StoreImage+"="+sr.storeImage())
 	}
 
-	o := &specOutput{title: s.title, name: s.name, isSimulated: harness.Simulated(cmp.Or(s.cluster, sr.cluster))}
+	o := &specOutput{
+		title: s.title, group: s.group(), name: s.name, isSimulated: harness.Simulated(cmp.Or(s.cluster, sr.cluster)),
+	}
 	pipe, err := c.StdoutPipe()
 	if c.Stderr = c.Stdout; err == nil {
 		err = c.Start()

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"cartwheel/harness/report"
-	"cartwheel/workloads/spec/mark"
 )
 
 // describeSpecs returns the specs by their subjects, in the order in which they were listed. results is
@@ -24,7 +23,7 @@ func describeSpecs(listed []spec, ended []*specOutput, results string) (groups [
 		for _, o := range ended {
 			switch {
 			case o.title != s.title:
-			case o.isSimulated || strings.HasPrefix(o.name, mark.SimulatedPrefix):
+			case o.wasSimulated():
 				row.Simulated = o.describeRun(results)
 			default:
 				row.Real = o.describeRun(results)

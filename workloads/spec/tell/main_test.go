@@ -98,6 +98,14 @@ Test your own store:  make install, then in its repository: cartwheel init
 	}
 }
 
+func TestEachGroupEndsWithOneLineInPlaceOfItsSimulatedVerdicts(t *testing.T) {
+	got, err := runCommand(t.Context(), t, `echo "sim/two | VALID: nothing wrong"; row two valid valid`)
+	if err != nil || strings.Count(got, " passed in simulation: ") != 2 ||
+		!strings.Contains(got, "2 passed in simulation: two\n") || strings.Contains(got, "VALID") {
+		t.Errorf("got %v, want a line for each of two groups, and no verdict in:\n%s", err, got)
+	}
+}
+
 func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
 	for commands, want := range map[string]string{
 		`row two valid "FAILED invalid"; echo "! FAILED: lost"; false`: "\nFAILED: lost\n",

@@ -24,11 +24,14 @@ var (
 	stepLinePattern = regexp.MustCompile(`^ *STEP: (.*) @ `)
 	// verdictLinePattern matches the last event of a run.
 	verdictLinePattern = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
+	// failurePattern matches those verdicts that may fail a spec.
+	failurePattern = regexp.MustCompile(`^(INVALID|UNKNOWN): `)
 )
 
 // A specOutput holds the output of one spec until its outcome is known.
 type specOutput struct {
 	title        string
+	group        specGroup
 	name         string   // of its run, once that is known
 	cause, needs string   // see [mark.Cause] and [mark.Needs]
 	skipMessage  string   // see [mark.Skipped]
@@ -168,8 +171,10 @@ func (m *outputMerger) handleEvent(run, text string) {
 	if verdictLinePattern.MatchString(text) {
 		m.status = "waiting for the next run"
 		m.display.Status(run, "")
-	} else if strings.HasPrefix(run, mark.SimulatedPrefix) {
-		return // the run is over in a moment
+	}
+	// A simulated run is over in a moment, and the line of its group says that it has passed.
+	if strings.HasPrefix(run, mark.SimulatedPrefix) && !failurePattern.MatchString(text) {
+		return
 	}
 	m.print(fmt.Sprintf("%-20s  %s", run, text))
 }
@@ -180,6 +185,8 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 	defer m.mu.Unlock()
 
 	m.ended = append(m.ended, o)
+	defer m.printGroupIfEnded(o)
+
 	if err == nil && o.skipped && o.hasVerdict {
 		err = errors.New("the spec was skipped after its run had begun")
 	}
