@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
@@ -80,24 +83,39 @@ func NewScreen(res harness.Result) Screen {
 	return s
 }
 
-// Write prints at most [ScreenLines] lines of [ScreenColumns] columns. Only a path or a word of a
-// command can be longer, and it then counts as the lines that a terminal needs for it.
+// A screenWidth is the number of columns at which a screen wraps.
+type screenWidth int
+
+// widthOf returns [ScreenColumns], or less for a narrower terminal.
+func widthOf(w io.Writer) screenWidth {
+	const columnsMin = 60 // below that, tables would fill the screen
+	if f, ok := w.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(f.Fd())); err == nil && columns > 0 {
+			return screenWidth(min(max(columns, columnsMin), ScreenColumns))
+		}
+	}
+	return ScreenColumns
+}
+
+// Write prints at most [ScreenLines] lines that fit the terminal. Only a path or a word of a command
+// can be longer, and it then counts as the lines that a terminal needs for it.
 func (s Screen) Write(w io.Writer) error {
-	head := fitLines(wrapTexts("", s.Verdict+": "+s.Headline), headlineLinesMax)
+	c := widthOf(w)
+	head := c.fitLines(c.wrapTexts("", s.Verdict+": "+s.Headline), headlineLinesMax)
 	head[0] = colourVerdict(w, s.Verdict, s.Class) + strings.TrimPrefix(head[0], s.Verdict)
 
-	tail := fitLines(wrapTexts("", s.Closing...), closingLinesMax)
+	tail := c.fitLines(c.wrapTexts("", s.Closing...), closingLinesMax)
 	if s.Report != "" {
 		tail = append(tail, "report: "+plaintext.Line(s.Report))
 	}
-	for _, c := range s.Commands[:min(len(s.Commands), ScreenCommandsMax)] {
-		tail = append(tail, c.fold()...)
+	for _, command := range s.Commands[:min(len(s.Commands), ScreenCommandsMax)] {
+		tail = append(tail, command.fold(c)...)
 	}
 
-	room := ScreenLines - len(head) - height(tail)
-	notes := wrapTexts("  ", s.Notes...)
-	example := fitLines(wrapTexts("  ", s.Example...), room-min(height(notes), noteLinesMin))
-	notes = fitLines(notes, room-height(example))
+	room := ScreenLines - len(head) - c.height(tail)
+	notes := c.wrapTexts("  ", s.Notes...)
+	example := c.fitLines(c.wrapTexts("  ", s.Example...), room-min(c.height(notes), noteLinesMin))
+	notes = c.fitLines(notes, room-c.height(example))
 
 	if _, err := fmt.Fprintln(w, strings.Join(slices.Concat(head, example, notes, tail), "\n")); err != nil {
 		return fmt.Errorf("write report: %w", err)
@@ -107,35 +125,35 @@ func (s Screen) Write(w io.Writer) error {
 
 // wrapTexts returns the escaped lines of some texts, each with the indent. The lines that continue
 // one are indented further, so that no text of a store can pass for a line of the report.
-func wrapTexts(indent string, texts ...string) (lines []string) {
+func (c screenWidth) wrapTexts(indent string, texts ...string) (lines []string) {
 	for _, text := range texts {
 		for line := range strings.Lines(plaintext.EscapeMultiline(text)) {
 			line = strings.ReplaceAll(strings.TrimSuffix(line, "\n"), "\t", "    ")
-			lines = append(lines, plaintext.Wrap(indent+line, ScreenColumns, "    ")...)
+			lines = append(lines, plaintext.Wrap(indent+line, int(c), "    ")...)
 		}
 	}
 	return lines
 }
 
 // height returns the number of lines that a terminal needs for some lines.
-func height(lines []string) (n int) {
+func (c screenWidth) height(lines []string) (n int) {
 	for _, line := range lines {
-		n += max(1, (utf8.RuneCountInString(line)+ScreenColumns-1)/ScreenColumns)
+		n += max(1, (utf8.RuneCountInString(line)+int(c)-1)/int(c))
 	}
 	return n
 }
 
 // fitLines returns the first lines that fit into the room, and then one that counts the others.
-func fitLines(lines []string, room int) []string {
-	if height(lines) <= max(room, 1) {
+func (c screenWidth) fitLines(lines []string, room int) []string {
+	if c.height(lines) <= max(room, 1) {
 		return lines
 	}
-	if height(lines[:1]) >= room {
-		return []string{plaintext.Truncate(lines[0]+" …", ScreenColumns)}
+	if c.height(lines[:1]) >= room {
+		return []string{plaintext.Truncate(lines[0]+" …", int(c))}
 	}
 
 	kept := 1
-	for height(lines[:kept+1]) < room {
+	for c.height(lines[:kept+1]) < room {
 		kept++
 	}
 	return append(lines[:kept:kept],
@@ -146,7 +164,7 @@ func fitLines(lines []string, room int) []string {
 var shellWordPattern = regexp.MustCompile(`(?:\$'(?:\\.|[^'\\])*'|'[^']*'|"(?:\\.|[^"\\])*"|\\.|\S)+`)
 
 // fold returns the lines of a command, which a shell joins again.
-func (c Command) fold() (lines []string) {
+func (c Command) fold(columns screenWidth) (lines []string) {
 	line := c.Purpose + ":"
 	words := shellWordPattern.FindAllString(plaintext.Line(c.Line), -1)
 	for i, word := range words {
@@ -154,7 +172,7 @@ func (c Command) fold() (lines []string) {
 		if i < len(words)-1 {
 			width += len(` \`)
 		}
-		if i > 0 && width > ScreenColumns {
+		if i > 0 && width > int(columns) {
 			lines, line = append(lines, line+` \`), "   "
 		}
 		line += " " + word

@@ -67,7 +67,7 @@ func TestScreenOfAFailingRunHasItsWholeTable(t *testing.T) {
 
 func TestFoldedCommandHasTheSameWordsInAShell(t *testing.T) {
 	words := slices.Repeat([]string{"--anomaly", "lost-write  under it's \"kill\"", "results/1"}, 8)
-	lines := Command{"repeat", `printf '%s\n' ` + plaintext.ShellQuote(words...)}.fold()
+	lines := Command{"repeat", `printf '%s\n' ` + plaintext.ShellQuote(words...)}.fold(ScreenColumns)
 
 	script := strings.TrimPrefix(strings.Join(lines, "\n"), "repeat: ")
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", script).Output()

@@ -46,10 +46,7 @@ type Store struct {
 // TestCommand returns a command line that tests the store, with the extra arguments args. name is
 // the value of --target, already quoted for a shell.
 func (s Store) TestCommand(name, args string) string {
-	command := "cartwheel test"
-	if name != harness.ReferenceStoreName {
-		command += " --target " + name
-	}
+	command := "cartwheel test --target " + name
 	if s.Pods == nil {
 		command += " --attach PROJECT"
 	}

@@ -133,8 +133,12 @@ var (
 	zeroDefault = regexp.MustCompile(`\s+\(default\s+(0s|\[\])\)`)
 )
 
+// switchValues is what pflag prints after the name of a switch.
+const switchValues = "[=true|false]"
+
 // wrappedFlagUsages describes flags, and keeps "(default VALUE)" on one line.
 func wrappedFlagUsages(flags *pflag.FlagSet) string {
 	text := zeroDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "")
+	text = strings.ReplaceAll(text, switchValues, strings.Repeat(" ", len(switchValues)))
 	return splitDefault.ReplaceAllString(text, "\n$1(default ")
 }

@@ -103,6 +103,9 @@ func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 		if code != 0 || !strings.Contains(flags, "--help-all") || strings.Contains(flags, "simul") {
 			t.Errorf("%s: exit code %d; want 0, --help-all and no flag of the simulation:\n%s", name, code, help)
 		}
+		if strings.Contains(flags, "[=") {
+			t.Errorf("%s: got a switch with values, want only its name:\n%s", name, flags)
+		}
 		for i, usage := range strings.Split(flags, "\n      --") {
 			if i >= 16 || strings.Count(usage, "(default") > 1 {
 				t.Errorf("%s: flag %d is %s; want at most 16 flags with one default each", name, i, usage)
@@ -119,6 +122,7 @@ func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 func TestErrorsBeginWithTheCause(t *testing.T) {
 	for args, want := range map[string]string{
 		"test --workload bank": `error: there is no workload "bank"`,
+		"tset":                 `error: there is no command "tset"; try test`,
 		"test --tmie 1s":       "error: unknown flag: --tmie\nsee: cartwheel test --help\n",
 	} {
 		if _, _, got := cartwheel(nil, strings.Fields(args)...); !strings.HasPrefix(got, want) {

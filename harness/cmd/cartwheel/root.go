@@ -144,11 +144,14 @@ or CI set, a terminal gets the same plain lines as a log.`,
 		Version:       build.Version(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return fmt.Errorf("%w: there is no command %q", errUsage, args[0])
+
+		SuggestionsMinimumDistance: 2,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return nil
 			}
-			return nil
+			similar := story.With("; try ", strings.Join(c.SuggestionsFor(args[0]), " or "))
+			return fmt.Errorf("%w: there is no command %q%s", errUsage, args[0], similar)
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/reference"
 	"cartwheel/harness/target"
@@ -208,7 +209,7 @@ func formatSettingValues(s thirdparty.Setting) string {
 // supportedClusters lists where a store can run.
 func supportedClusters(s target.Store) (all []string) {
 	if s.Pods != nil {
-		all = append(all, fmt.Sprintf("%d new containers", s.Nodes))
+		all = append(all, story.Count(s.Nodes, "new container", "new containers"))
 	}
 	if s.Name == harness.ReferenceStoreName {
 		all = append(all, "simulation")
