@@ -81,7 +81,7 @@ func findAfterKeywordsInLine(line string) (all []secretSpan) {
 	return all
 }
 
-// mayHaveKeyword is a fast test of a text in lower case, which spares most lines of a log the patterns.
+// mayHaveKeyword is a fast test of a text in lower case. Most lines of a log then need no pattern.
 func mayHaveKeyword(line string) bool {
 	for _, hint := range []string{"auth", "pass"} {
 		for _, rest, ok := strings.Cut(line, hint); ok; _, rest, ok = strings.Cut(rest, hint) {

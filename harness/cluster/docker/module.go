@@ -74,7 +74,7 @@ func (m Module) compile(ctx context.Context, arch string) (binary []byte, versio
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
 	// Since Go 1.27, golang.org/x/net/http2 wraps net/http by default, and its first such version
-	// lacks names that gRPC needs. The tag keeps the implementation with which a store was released.
+	// lacks names that gRPC needs. The tag keeps the original implementation.
 	tags := strings.TrimSuffix("http2legacy,"+m.Tags, ",")
 	for _, args := range [][]string{
 		{"mod", "init", "image"},

@@ -116,7 +116,8 @@ func TestPutThatOverwritesWithAnotherClockIsNoCollision(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			store := countingClient{ignoresContexts: c.ignoresContexts, puts: map[string][]string{}}
 			tester := newClientTester(bridge.Options{}, bridge.Hello{}, Claims{BuiltIn: &BuiltIn{
-				Described: true, Open: func(context.Context, bridge.Hello) (harness.Client, error) { return store, nil },
+				Described: true,
+				Open:      func(context.Context, bridge.Hello) (harness.Client, error) { return store, nil },
 			}}, defaultLimits)
 			tester.abilities.Overwrites = c.isStated
 			if err := checkPutKeepsUnseenValue(t.Context(), tester); err != nil {

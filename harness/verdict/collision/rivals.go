@@ -28,8 +28,8 @@ type clockedKey struct {
 	writes map[dot][]*index.Write
 }
 
-// givesBlindPutsDistinctClocks reports whether two puts without a context went through one node, and
-// were each read alone with another clock. If one has replaced the other, it was no collision.
+// givesBlindPutsDistinctClocks reports whether two puts without a context went through one node,
+// and were each read alone with another clock. If one has replaced the other, it was no collision.
 func givesBlindPutsDistinctClocks(k *index.Key) bool {
 	if len(k.Deletes) > 0 { // a store may continue the clock of a tombstone
 		return false

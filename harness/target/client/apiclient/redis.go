@@ -49,8 +49,8 @@ func (p *parser) parseRedisCall(function *yamlfile.Node) (words []textTemplate) 
 	return words
 }
 
-// ScansByCursor reports whether listings use SCAN or one of its variants, such as HSCAN. Their COUNT
-// is only a hint, and they may return a key more than once.
+// ScansByCursor reports whether listings use SCAN or one of its variants, such as HSCAN. Their
+// COUNT is only a hint, and they may return a key more than once.
 func (api *API) ScansByCursor() bool { return api.description.functions[harness.Scan].isCursorScan() }
 
 // scanCommandPattern also matches the commands of modules, such as DM.SCAN.
