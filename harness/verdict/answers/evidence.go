@@ -75,14 +75,15 @@ func (e *evidence) sampleFor(done *harness.Op) *harness.Op {
 	return nil
 }
 
-// withQuotes returns a finding whose anomalies have the answers to their operations.
+// withQuotes returns a finding whose anomalies have the answers to their operations. The history has
+// the text of only a few answers. Another request's answer stands in only for a doubtful one.
 func (e *evidence) withQuotes(f harness.Finding) harness.Finding {
 	f.Anomalies = slices.Clone(f.Anomalies)
 	for i := range f.Anomalies {
 		a, isQuoted := &f.Anomalies[i], make(map[string]bool)
 		for _, index := range a.Ops {
 			done := e.byLine[index]
-			if done == nil || len(a.Answers) == quotedFormsMax {
+			if done == nil || done.Answer.Text == "" && done.AnswerDoubt() == "" || len(a.Answers) == quotedFormsMax {
 				continue
 			}
 
