@@ -95,6 +95,7 @@ func episodeChoices(o Options) episode.Choices {
 func (s *scheduler) runEpisode(ctx context.Context) {
 	e := &episodeRun{scheduler: s}
 	for _, step := range s.opts.Episode.Steps(s.recording.Plan.Schedule) {
+		s.progress.setActivity(describeStep(step))
 		switch {
 		case step.Action == episode.Heal:
 			e.heal(ctx, step)
@@ -112,12 +113,29 @@ func (s *scheduler) runEpisode(ctx context.Context) {
 		}
 	}
 
+	s.progress.setActivity("waiting for the last faults to heal")
 	e.awaitFaultActions(ctx, noDeadline, nil)
 	e.faultActions.Wait()
 
 	if keys := len(s.usedKeys.list()); keys < episodeKeysMin && !e.hasEnded(ctx) {
 		s.recordProblem(doubt.MissingEvent, "the episode's requests reached only %s, and %d are needed",
 			story.Count(keys, "key", "keys"), episodeKeysMin)
+	}
+}
+
+// describeStep returns the [Progress.Activity] of a step, which is empty if the step sends requests.
+func describeStep(step episode.Step) string {
+	switch step.Action {
+	case episode.Inject:
+		return "injecting " + step.Fault.ID
+	case episode.Heal:
+		return "healing " + step.Fault.ID
+	case episode.AwaitDetection:
+		return "giving the nodes time to notice the change"
+	case episode.AwaitTombstones:
+		return "waiting for tombstones to expire"
+	default:
+		return ""
 	}
 }
 

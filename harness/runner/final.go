@@ -68,8 +68,9 @@ func (r finalRun) Problems() doubt.List {
 	return slices.Clone(r.problems)
 }
 
-func (r finalRun) Note(text string) { r.progress.addNote(text) }
-func (r finalRun) CountStep()       { r.parsed.steps.Add(1) }
+func (r finalRun) Note(text string)        { r.progress.addNote(text) }
+func (r finalRun) SetActivity(text string) { r.progress.setActivity(text) }
+func (r finalRun) CountStep()              { r.parsed.steps.Add(1) }
 
 func (r finalRun) NoteWait(text string) {
 	r.progress.addUndroppableNote(func(p *Progress) { p.Note = text })

@@ -156,6 +156,7 @@ type Progress struct {
 	Info         int
 	Active       []harness.Fault // active faults, sorted by ID
 	Note         string          // what has just happened; may be empty
+	Activity     string          // what the run does while it sends no load; may be empty
 	SoFar        string          // see [harness.Result]
 	// Violation is set if Note announces an anomaly that makes the run invalid, whatever follows.
 	Violation *harness.Anomaly

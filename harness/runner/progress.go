@@ -19,6 +19,7 @@ type progressTracker struct {
 	limit          time.Duration
 	counts         harness.Stats
 	activeFaults   []harness.Fault
+	activity       string
 	previewSummary string
 	pendingNotes   []Progress // not shown yet, oldest first
 	changed        chan struct{}
@@ -93,6 +94,7 @@ func (t *progressTracker) snapshotLocked() Progress {
 		Fail:      t.counts.Fail,
 		Info:      t.counts.Info,
 		Active:    slices.Clone(t.activeFaults),
+		Activity:  t.activity,
 		SoFar:     t.previewSummary,
 	}
 }
@@ -129,7 +131,7 @@ func (t *progressTracker) addUndroppableNote(describe func(*Progress)) {
 
 func (t *progressTracker) enterPhase(p harness.Phase, limit time.Duration, note string) {
 	t.update(func() {
-		t.phase, t.since, t.limit = p, time.Now(), limit
+		t.phase, t.since, t.limit, t.activity = p, time.Now(), limit, ""
 		t.addNoteLocked(note)
 	})
 }
@@ -137,6 +139,13 @@ func (t *progressTracker) enterPhase(p harness.Phase, limit time.Duration, note 
 // extendPhase raises the limit of the current phase.
 func (t *progressTracker) extendPhase(limit time.Duration) {
 	t.update(func() { t.limit = max(t.limit, limit) })
+}
+
+// setActivity sets [Progress.Activity]. It may be called often, because it causes no callback.
+func (t *progressTracker) setActivity(text string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.activity = text
 }
 
 func (t *progressTracker) countCompletion(k harness.Kind) {

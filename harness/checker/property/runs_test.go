@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -36,9 +37,11 @@ type scenario struct {
 	hides     func(now time.Duration, write int) bool // whether all nodes fail to show a write
 	// when the store starts reporting quiescence; 0 if it cannot report it
 	quiescent time.Duration
+	getTakes  time.Duration
 	firstHeal time.Duration // how long the first pause takes to heal
 
-	availability string // the claim
+	availability string                // the claim
+	progress     func(runner.Progress) // optional
 
 	want  harness.Verdict
 	says  string // expected text in the verdict's reasons or a valid finding
@@ -72,6 +75,16 @@ func (p slowHeal) Heal(
 	return p.Pause.Heal(ctx, c, f, e, now)
 }
 
+type slowReader struct {
+	directClient
+	getTakes time.Duration
+}
+
+func (c slowReader) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
+	time.Sleep(c.getTakes)
+	return c.directClient.Get(ctx, key, o)
+}
+
 func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Result {
 	start := time.Now()
 	store, terms := storeFor("register", model)
@@ -95,7 +108,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 			if errors.Is(c.rejection, errNoClient) && store.rejects(h.Node, harness.Op{F: harness.Get}) {
 				return nil, errNoClient
 			}
-			return directClient{store, h.Node, c.hangs}, nil
+			return slowReader{directClient{store, h.Node, c.hangs}, c.getTakes}, nil
 		})}
 
 	o := runner.Options{
@@ -114,6 +127,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 		})
 	}
 
+	o.Progress = c.progress
 	res, err := noisetest.Run(t, o)
 	if err != nil {
 		t.Fatal(err)
@@ -308,4 +322,20 @@ func TestFinalReadsWaitForConvergence_Slow(t *testing.T) {
 			want:  harness.Invalid, finds: "lost-write",
 		},
 	})
+}
+
+func TestProgressCountsTheKeysThatHaveNotConverged(t *testing.T) {
+	var shown strings.Builder
+	synctest.Test(t, func(t *testing.T) {
+		scenario{
+			hides: hideLastWrites(40 * s), getTakes: s / 50,
+			progress: func(p runner.Progress) { shown.WriteString(p.Activity + "\n") },
+		}.run(t, "eventual")
+	})
+
+	for _, want := range []string{`read \d+ of \d+ keys; \d+ keys have not converged`, `waiting for \d+ keys`} {
+		if !regexp.MustCompile(want).MatchString(shown.String()) {
+			t.Errorf("got:\n%s\nwant %s", &shown, want)
+		}
+	}
 }

@@ -57,9 +57,20 @@ func formatProgress(p runner.Progress, faults []string) (line string, block []st
 
 	full := min(cells, int(cells*p.Elapsed/max(total, 1)))
 	bar := strings.Repeat("█", full) + strings.Repeat("░", cells-full)
-	ops := fmt.Sprintf("%.0f operations/s, %d ok, %d failed, %d unknown", p.OpsPerSecond, p.OK, p.Fail, p.Info)
-	line = fmt.Sprintf("%s %s, %s", p.Phase, clock, ops)
-	block = []string{fmt.Sprintf(" %-7s %s %s", p.Phase, bar, clock), " ops     " + ops}
+	line, block = fmt.Sprintf("%s %s", p.Phase, clock), []string{fmt.Sprintf(" %-7s %s %s", p.Phase, bar, clock)}
+	if p.Activity != "" {
+		line, block = line+", "+p.Activity, append(block, " now     "+p.Activity)
+	}
+	if p.Phase != harness.Load { // the other figures are about the load
+		return line, block
+	}
+
+	ops := fmt.Sprintf("%d ok, %d failed, %d unknown", p.OK, p.Fail, p.Info)
+	if p.Activity == "" {
+		ops = fmt.Sprintf("%.0f operations/s, %s", p.OpsPerSecond, ops)
+	}
+	line, block = line+", "+ops, append(block, " ops     "+ops)
+
 	active := "none"
 	if len(faults) > 0 {
 		active = strings.Join(faults, "; ")

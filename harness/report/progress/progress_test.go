@@ -44,16 +44,20 @@ func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	p.Note = "f2 injected: pause one"
 	show(p)
 	show(p)
-	p.Phase, p.Active, p.Note, p.SoFar = harness.Settle, nil, "", "key \x1b[2J"
+	p.Elapsed, p.Remaining = 20*time.Second, 10*time.Second
+	p.Active, p.Note, p.Activity, p.SoFar = nil, "", "healing f1", "key \x1b[2J"
 	show(p)
-	p.Phase, p.Elapsed, p.Remaining, p.SoFar = harness.Final, 46*time.Second, 0, ""
+	p.Phase, p.Elapsed, p.Remaining, p.Activity = harness.Settle, 25*time.Second, 5*time.Second, ""
+	show(p)
+	p.Phase, p.Elapsed, p.Remaining, p.Activity = harness.Final, 46*time.Second, 0, "read 3 of 9 keys"
 	show(p)
 
 	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
-settle 20s (usually at most 30s), 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u001b[2J
-final 46s, 114 operations/s, 90 ok, 8 failed, 2 unknown
+load 20s of 30s, healing f1, 90 ok, 8 failed, 2 unknown; key \u001b[2J
+settle 25s (usually at most 30s)
+final 46s, read 3 of 9 keys
 `
 	if buf.String() != want {
 		t.Errorf("got:\n%s\nwant:\n%s", &buf, want)

@@ -3,6 +3,7 @@ package final
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"cartwheel/harness"
@@ -66,6 +67,7 @@ func (f *keyReader) rereadUntilConverged(
 	for {
 		wrong, err := check.readRound(ctx, keys)
 		now := f.Now()
+		f.wrongKeys = len(wrong)
 		if err == nil && check.repeat != nil && (check.haveDisagreed || !check.trustsFirstRound) {
 			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, check.haveDisagreed)
 		}
@@ -96,7 +98,7 @@ func (f *keyReader) rereadUntilConverged(
 			f.awaitQuiescence(ctx)
 			f.repairAgainAt, f.disagreements, w.rounds = 0, disagreements{}, nil
 		case readAgain:
-			f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
+			f.showWait(keys)
 			f.awaitNextRound(ctx, w.rounds[0].end, now, max(w.deadline, now+rereadPause))
 		}
 	}
@@ -110,11 +112,26 @@ func (f *keyReader) rereadUntilEqual(
 	keys, err := readRound(ctx, keys)
 	deadline = f.deadlineAfterFirstRound(deadline)
 	for err == nil && len(keys) > 0 && f.Now() < deadline && ctx.Err() == nil && !f.HasNodeExitedForGood(ctx) {
-		f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
+		f.showWait(keys)
 		ctxtime.Sleep(ctx, rereadPause)
 		keys, err = readRound(ctx, keys)
 	}
 	return keys, err
+}
+
+// showWait shows that the reader pauses before it reads unconverged keys again.
+func (f *keyReader) showWait(keys []string) {
+	f.wrongKeys = len(keys)
+	f.SetActivity("waiting for " + story.Count(len(keys), "key", "keys") + " to converge")
+}
+
+// showReads shows how far a pass over some keys has got.
+func (f *keyReader) showReads(verb string, done int, keys []string) {
+	text := fmt.Sprintf("%s %d of %s", verb, done, story.Count(len(keys), "key", "keys"))
+	if f.wrongKeys > 0 {
+		text += "; " + story.Count(f.wrongKeys, "key has", "keys have") + " not converged"
+	}
+	f.SetActivity(text)
 }
 
 // deadlineAfterFirstRound leaves time for further rounds, also if the first has used up the deadline.
@@ -174,7 +191,12 @@ func (f *keyReader) addUnsteadyKeys(
 func (f *keyReader) sampleUntil(
 	ctx context.Context, end time.Duration, filter keyFilter, keys []string,
 ) ([]string, error) {
-	for f.sleepUntil(ctx, min(f.Now()+sampleInterval, end)) && f.Now() < end {
+	for {
+		f.SetActivity("watching " + story.Count(len(keys), "key", "keys") + " for late changes")
+		if !f.sleepUntil(ctx, min(f.Now()+sampleInterval, end)) || f.Now() >= end {
+			return nil, nil
+		}
+
 		found, err := filter(ctx, sampleKeys(f.rand, keys, sampledKeys))
 		if err != nil {
 			return nil, err
@@ -184,7 +206,6 @@ func (f *keyReader) sampleUntil(
 			return append(found, more...), err
 		}
 	}
-	return nil, nil
 }
 
 // noteBrokenAgreement records that reads have just disagreed again.

@@ -34,8 +34,9 @@ type Journal interface {
 type Progress interface {
 	EnterPhase(p harness.Phase, limit time.Duration, note string)
 	Note(text string)
-	NoteWait(text string) // is never dropped, because no other note follows for a long time
-	CountStep()           // of work that adds no line to the history
+	NoteWait(text string)    // is never dropped, because no other note follows for a long time
+	SetActivity(text string) // replaces the previous one, and may be called for each key
+	CountStep()              // of work that adds no line to the history
 }
 
 // Nodes reaches the nodes, and has what the run knows about them.

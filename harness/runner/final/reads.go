@@ -35,6 +35,7 @@ type keyReader struct {
 
 	stuckKeys        []string      // whose reads hang, see [keyReader.diagnoseReadTimeout]
 	lostKeys         int           // how many keys are no longer read, see [keyReader.withoutHopelessKeys]
+	wrongKeys        int           // of the last round, also before its repeated reads; only for the progress
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
 
@@ -211,6 +212,7 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 			f.recordUnreadKeys(len(keys) - i)
 			return slices.Clone(keys), nil
 		}
+		f.showReads("read", i, keys)
 		if i == prefetchedUntil && len(keys) >= readAheadKeysMin {
 			prefetchedUntil += f.readAhead(ctx, keys[i:])
 		}

@@ -72,6 +72,7 @@ func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []s
 		target.RenewConnections()
 	}
 
+	done := 0
 	for chunk := range slices.Chunk(keys, readAheadKeys) {
 		// In a fixed order, a round-robin gateway could send each key to the same replica again.
 		chunk = selectKeys(chunk, func(key string) bool { return !f.answers.failedKeys[key] })
@@ -80,6 +81,8 @@ func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []s
 		f.prefetched = nil
 		prefetchedUntil := 0
 		for i, key := range chunk {
+			f.showReads("reread", done, keys)
+			done++
 			if i == prefetchedUntil && len(keys) >= readAheadKeysMin {
 				prefetchedUntil += f.readAhead(ctx, chunk[i:])
 			}
