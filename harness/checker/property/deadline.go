@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/isolation"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
 )
@@ -34,7 +35,7 @@ func isRepairable(f harness.Finding) bool {
 // allowForSlowConvergence qualifies an invalid finding that depends only on the final reads.
 // Eventual consistency has no deadline, but a run does. If the store was still converging at the
 // deadline, the finding becomes unknown. Otherwise the finding's first anomaly ends by saying
-// whether the store reported quiescence or a timer ended the wait.
+// whether the store reported quiescence or a timer ended the wait, or by naming a likelier cause.
 func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair harness.RepairMode) harness.Finding {
 	h := whole.Outline()
 	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
@@ -68,6 +69,9 @@ func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair har
 	}
 
 	switch {
+	case suggestsMissingSync(f, whole):
+		why = "all nodes lost power after they had acknowledged this write. If --nemesis kill=all loses " +
+			"nothing, look for a missing fsync of a file or of its directory."
 	case repair == harness.RepairByOperator:
 		why += " The store's repair command had succeeded."
 	case f.Figures[finalstate.UndisturbedFigure] > 0:
@@ -81,6 +85,48 @@ func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair har
 
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
 	return f
+}
+
+// suggestsMissingSync reports whether the first anomaly of a finding is a loss that waiting would not
+// repair: all nodes lost power after its writes were acknowledged, and now agree on its key.
+func suggestsMissingSync(f harness.Finding, whole *batch.History) bool {
+	a := f.Anomalies[0]
+	losses := []string{replica.LostWrite, replica.Resurrected, datatype.LostElement, datatype.LostCount}
+	cuts := slices.DeleteFunc(timeline.Windows(whole.Outline()), func(w timeline.Window) bool {
+		return !w.Fault.Does(harness.DropsUnsynced)
+	})
+	if len(cuts) == 0 || !slices.Contains(losses, a.Kind) {
+		return false
+	}
+
+	var acknowledged time.Duration // the last of the anomaly's writes
+	lastReads := make(map[harness.NodeID]harness.Op)
+	lines := whole.Excerpt(f)
+	for _, pair := range history.Pairs(lines) {
+		if pair.Completion < 0 || lines[pair.Completion].Kind != harness.OK || lines[pair.Invoke].Key != a.Key {
+			continue
+		}
+
+		switch sent, done := lines[pair.Invoke], lines[pair.Completion]; {
+		case done.F == harness.ReplicaRead:
+			lastReads[done.Node] = done
+		case done.Changes() && (slices.Contains(a.Ops, sent.Index) || slices.Contains(a.Ops, done.Index)):
+			acknowledged = max(acknowledged, done.Time)
+		}
+	}
+
+	reads := slices.Collect(maps.Values(lastReads))
+	return acknowledged > 0 && len(reads) > 0 && slices.ContainsFunc(cuts, func(cut timeline.Window) bool {
+		return acknowledged < cut.From && !slices.ContainsFunc(reads, func(read harness.Op) bool {
+			return !slices.Contains(cut.Fault.Nodes, read.Node) || !haveSameAnswer(read, reads[0])
+		})
+	})
+}
+
+func haveSameAnswer(a, b harness.Op) bool {
+	isNew := func(s harness.Sibling) bool { return !slices.Contains(a.Siblings, s) }
+	return len(a.Siblings) == len(b.Siblings) && !slices.ContainsFunc(b.Siblings, isNew) &&
+		slices.Equal(a.Result, b.Result)
 }
 
 // doubtLateConvergence qualifies a valid finding of convergence if keys have converged only after
