@@ -4,14 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
+	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/screen"
 )
 
 // exitBisectSkip makes "git bisect run" skip a commit, see git-bisect(1).
@@ -22,7 +27,7 @@ var errSkip = errors.New("this commit cannot be tested")
 const knownUsage = "list of known failures (default: " + failure.KnownFile + ", if it exists)"
 
 func (a *app) regressCommand() *cobra.Command {
-	r := search.RegressionRunner{Progressf: a.progressf, Print: a.print}
+	var r search.RegressionRunner
 	var save, anomaly, known string
 	var bisect bool
 	c := &cobra.Command{
@@ -58,6 +63,8 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 			if r.Known, err = failure.ReadKnown(known); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
+
+			defer a.showRegressionProgress(&r).Close()
 			if c.Flags().Changed("save") {
 				a.verdict, err = r.Save(c.Context(), save, anomaly, paths[0])
 				return err
@@ -90,4 +97,21 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 	f.StringVar(&r.Image, "image", "", "container image of the store (default: that of the test)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	return c
+}
+
+// showRegressionProgress connects a runner's output to a new display, which shows the state of the
+// current run below that output.
+func (a *app) showRegressionProgress(r *search.RegressionRunner) *progress.Display {
+	d := progress.NewDisplay(screen.New(a.err), time.Now)
+	above := func(printf func(string, ...any)) func(string, ...any) {
+		return func(format string, args ...any) {
+			_ = d.PrintAbove(func() error { printf(format, args...); return nil })
+		}
+	}
+
+	r.Progressf, r.Print = above(a.progressf), above(a.print)
+	r.Progress = progress.NewCallback(report.DescribeFault, func(string) {}, func(line string, block ...string) {
+		d.Status("", story.With("    ", line), block...)
+	})
+	return d
 }

@@ -5,6 +5,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/search"
 )
 
 func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
@@ -48,4 +53,17 @@ func TestTestPrintsAHuntThatWorks(t *testing.T) {
 	hunt := strings.Fields(
 		regexp.MustCompile(`hunt --.*`).FindString(unwrap(out)) + " --seeds 1 --shrink 0 --time 1m --concurrency 1")
 	expectOutput(t, hunt, exitInvalid, "new: lost-message", "keep as a test: ")
+}
+
+func TestRegressShowsTheProgressOfItsRuns(t *testing.T) {
+	var out, errs strings.Builder
+	var r search.RegressionRunner
+	defer (&app{out: &out, err: &errs}).showRegressionProgress(&r).Close()
+
+	r.Progress(runner.Progress{Phase: harness.Final, Elapsed: 7 * time.Second, Activity: "read 3 of 9 keys"})
+	r.Progressf("a run")
+	r.Print("FIXED")
+	if want := "    final 7s, read 3 of 9 keys\na run\n"; errs.String() != want || out.String() != "FIXED\n" {
+		t.Errorf("got the progress %q and the result %q, want %q and FIXED", &errs, &out, want)
+	}
 }
