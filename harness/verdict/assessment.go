@@ -44,6 +44,9 @@ func Assess(
 	h = withoutUnfinishedFinalReads(h)
 	a.outline = h.Outline()
 	outcome, scripted := script.OutcomeOf(a.outline)
+	if scripted {
+		a.Plan.Terms.Guarantee = guaranteeOfScript(p)
+	}
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
 		w.Checkers = withRedundancyChecker(script.WithChecker(w.Checkers, a.outline), p)

@@ -15,6 +15,15 @@ import (
 
 const notInScript = "the script does not exercise it"
 
+// guaranteeOfScript returns the guarantee for the verdict of a script. By default a script gets the
+// workload that checks most, although it may neither delete nor list keys.
+func guaranteeOfScript(p harness.Plan) string {
+	if p.ThirdParty() && (p.Workload == "delete" || p.Workload == "scan") {
+		return p.Terms.Model.Describe("registers")
+	}
+	return p.Terms.Guarantee
+}
+
 // excuseIdleCheckers marks the findings that are unknown only for a lack of requests as unchecked.
 func excuseIdleCheckers(findings []harness.Finding) {
 	for i, f := range findings {
