@@ -404,7 +404,7 @@ func TestGridSaysNewOnlyWhereReplaysProvedIt(t *testing.T) {
 func TestShortFaultsAreCountedApart(t *testing.T) {
 	res := runUnder("pause")
 	long := res.Faults[0]
-	long.Fault.Stop = 3 * time.Second
+	long.Fault.Stop, long.Evidence.Healed = time.Second/2, 3*time.Second // as planned, and as it was
 	res.Faults = append(res.Faults, res.Faults[0], long)
 
 	r, f := huntOf("", res), result.SummarizeRealRun(res)

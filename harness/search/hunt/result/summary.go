@@ -35,7 +35,7 @@ type RunSummary struct {
 	Tried      []string `json:"tried,omitempty"` // names of the coverage rows, see Row
 	Operations int      `json:"operations,omitempty"`
 	Faults     int      `json:"faults,omitempty"`
-	// ShortFaults is the part of Faults that was planned to last less than [ShortFaultTime].
+	// ShortFaults is the part of Faults that lasted less than [ShortFaultTime].
 	ShortFaults int `json:"short_faults,omitempty"`
 
 	Claims []harness.ClaimResult `json:"claims,omitempty"`

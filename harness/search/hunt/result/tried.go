@@ -87,7 +87,7 @@ func SummarizeRealRun(res harness.Result) RunSummary {
 			together := len(r.Fault.Nodes) > 1 || len(res.Plan.Nodes) == 1
 			f.Points.addEvidence(r.Evidence, together && r.Fault.Does(harness.KillsNodes) && r.Evidence.Idle == "")
 			f.Faults++
-			if r.Fault.Stop-r.Fault.Start < ShortFaultTime {
+			if r.Evidence.Healed-r.Evidence.Began() < ShortFaultTime {
 				f.ShortFaults++
 			}
 			f.Tried = append(f.Tried, faultRowNames(r.Fault)...)
