@@ -72,7 +72,11 @@ message Item { string key = 1; string value = 2; }`
 		},
 		"an example with curl": {
 			files{"README.md": "PUT /keys/:key \ncurl -X PUT localhost/keys/a -d '{\"value\": \"red\"}'"},
-			[]string{"DELETE /keys/$key", "body: {value: $value}", "without: [grafana]"},
+			[]string{"  # delete: {call: DELETE /keys/$key}", "body: {value: $value}", "without: [grafana]"},
+		},
+		"a delete in the README": {
+			files{"README.md": "GET /keys/:key \nDELETE /drop/:key \n"},
+			[]string{"\n  delete:\n    call: DELETE /drop/$key", "# siblings: versions"},
 		},
 		"routes in the README": {
 			files{"kv.proto": "broken", "README.md": "| `POST` | `/v1/{key}` |\nGET /get?k=<key>\n"},

@@ -24,7 +24,7 @@ func (p *project) httpClientFields() []targetField {
 		}
 	}
 
-	// A method that the README does not list probably has the same path as the others.
+	// If the README lists only one of get and put, the other probably has the same path.
 	_, route, _ := strings.Cut(cmp.Or(calls["GET"], calls["PUT"], calls["POST"]), " ")
 	call := func(method, listed string) targetField {
 		if route == "" {
@@ -45,16 +45,21 @@ func (p *project) httpClientFields() []targetField {
 		body = statedField(body.name, "{"+m[1]+": $value}", "as in the README's example")
 	}
 
-	return []targetField{
+	fields := []targetField{
 		statedField("protocol", "http", "or grpc or redis; for other protocols see docs/guides/CLIENTS.md"),
 		api,
 		statedField("  get", "", ""),
 		call("GET", calls["GET"]),
 		value,
+		statedField("    # siblings", "versions", "the list of concurrent versions, if the store keeps them"),
+		statedField("    # context", "context", "their context, which a put must then send as $context"),
 		statedField("  put", "", ""),
 		call("PUT", cmp.Or(calls["PUT"], calls["POST"])),
 		body,
-		statedField("  delete", "", "remove it if the store has none"),
-		call("DELETE", calls["DELETE"]),
 	}
+	if calls["DELETE"] == "" {
+		example := "{call: DELETE " + cmp.Or(route, "/kv/$key") + "}"
+		return append(fields, statedField("  # delete", example, "if the store has one"))
+	}
+	return append(fields, statedField("  delete", "", ""), call("DELETE", calls["DELETE"]))
 }

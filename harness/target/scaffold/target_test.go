@@ -63,7 +63,7 @@ func TestInitListsTheLinesThatAreLeft(t *testing.T) {
 			t.Errorf("got %+v for the line %q", line, lines[line.Number-1])
 		}
 	}
-	if want := []string{"promises", "call", "call", "call", "data", "environment"}; !slices.Equal(got, want) {
+	if want := []string{"promises", "call", "call", "data", "environment"}; !slices.Equal(got, want) {
 		t.Errorf("got the unfilled fields %q, want %q", got, want)
 	}
 
