@@ -1,2 +1,2 @@
-// Package manual writes the man pages of a program, from the help of its commands.
+// Package manual tidies the help of a program, and writes its man pages from that help.
 package manual

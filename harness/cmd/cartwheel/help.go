@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness/launch/option"
+	"cartwheel/store/manual"
 )
 
 // A helpGroup is a heading in the help, and the names of the commands or flags below it. A name
@@ -133,12 +134,8 @@ var (
 	zeroDefault = regexp.MustCompile(`\s+\(default\s+(0s|\[\])\)`)
 )
 
-// switchValues is what pflag prints after the name of a switch.
-const switchValues = "[=true|false]"
-
 // wrappedFlagUsages describes flags, and keeps "(default VALUE)" on one line.
 func wrappedFlagUsages(flags *pflag.FlagSet) string {
 	text := zeroDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "")
-	text = strings.ReplaceAll(text, switchValues, strings.Repeat(" ", len(switchValues)))
-	return splitDefault.ReplaceAllString(text, "\n$1(default ")
+	return splitDefault.ReplaceAllString(manual.WithoutSwitchValues(text), "\n$1(default ")
 }

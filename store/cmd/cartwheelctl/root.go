@@ -153,6 +153,7 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 		statusCommand(g), statsCommand(g), certsCommand(),
 		cartsCommand(g), setsCommand(g), countersCommand(g))
 	manual.Add(cmd)
+	manual.HideSwitchValues(cmd)
 	return cmd
 }
 

@@ -429,6 +429,7 @@ func rootCommand(s *settings, environ []string, serve func(*cobra.Command) error
 	cmd.SetVersionTemplate(build.Template)
 	s.registerFlags(cmd.Flags())
 	manual.Add(cmd)
+	manual.HideSwitchValues(cmd)
 	return cmd
 }
 
