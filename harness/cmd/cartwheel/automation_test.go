@@ -11,7 +11,7 @@ import (
 
 // The commands for CI systems are not run here, but their flags must parse.
 func TestCommandsForCIParse(t *testing.T) {
-	command := regexp.MustCompile(`(?m)^[ -]*(?:exec )?(cartwheel (?:.*\\\n)*.*)$`)
+	command := regexp.MustCompile(`(?m)^[ $-]*(?:exec )?(cartwheel (?:.*\\\n)*.*)$`)
 	for _, file := range []string{"action.yml", "docs/guides/CI.md", "docs/examples/gitlab-ci.yml"} {
 		text, err := os.ReadFile("../../../" + file)
 		if err != nil {

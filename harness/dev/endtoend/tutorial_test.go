@@ -13,6 +13,7 @@ import (
 // shownCommand matches a command of a guide, with its continuation lines.
 var shownCommand = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)`)
 
+// The guide to CI continues the tutorial, and the guide to scenarios exports its failure.
 func TestTutorialWorksAsPrinted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: makes about twenty runs; '.ci/run full' runs it")
@@ -26,9 +27,13 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 	if out, err := exec.Command("../packaging/manual.sh", manual).CombinedOutput(); err != nil {
 		t.Fatalf("installing the manual: %v\n%s", err, out)
 	}
-	page, err := os.ReadFile(manual + "/docs/guides/TUTORIAL.md")
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, guide := range []string{"TUTORIAL.md", "CI.md"} {
+		text, err := os.ReadFile(manual + "/docs/guides/" + guide)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, text...)
 	}
 	results := []struct { // of the tutorial's cartwheel commands, in order
 		code int
@@ -37,9 +42,8 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 		{valid, "wrote cartwheel.yaml"},
 		{valid, "The check passed"},
 		{valid, "VALID: dynamo satisfied eventual consistency"},
-		{invalid, "but at the end no read through n1, n2, n3 shows it"},
+		{invalid, "missing fsync of a file"},
 		{valid, "saved cartwheel-regressions/lost-write-under-power.json"},
-		{valid, "the scenario failed in 3 of 3 runs"},
 		{valid, "FIXED"},
 		{invalid, "REGRESSION"},
 	}
@@ -54,6 +58,9 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 			}
 			t.Logf("$ %s\n%s", command, p.expect(results[0].code, args, results[0].says))
 			results = results[1:]
+			if strings.HasPrefix(args, "regress --save") {
+				p.expect(valid, "export --scenario results/latest", "the scenario failed in 3 of 3 runs")
+			}
 		default:
 			c := exec.CommandContext(t.Context(), "sh", "-c", command)
 			c.Dir = p.dir

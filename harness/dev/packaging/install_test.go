@@ -20,7 +20,7 @@ type method struct {
 }
 
 var methods = []method{
-	{"go install", `GOBIN=$into go install -buildvcs=auto ./...`, "", false},
+	{"go install", `GOBIN=$into go install -buildvcs=auto ./harness/cmd/cartwheel ./store/cmd/...`, "", false},
 	{"make install", `make install DESTDIR=$into PREFIX=/usr`, "usr/bin", true},
 	{"archive", `tar -xzf $made/*.tar.gz -C $into --strip-components=1`, "bin", false},
 	{"Debian package", `dpkg-deb -x $made/*.deb $into`, "usr/bin", false},
@@ -51,6 +51,9 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 			example := filepath.Join(into, w.bin, "../share/doc/cartwheel/docs/examples/dynamo/store.py")
 			if _, err := os.Stat(example); err != nil && w.name != "go install" {
 				t.Errorf("the tutorial's store is not installed: %v", err)
+			}
+			if got, _ := filepath.Glob(filepath.Join(into, w.bin, "*")); len(got) != 3 {
+				t.Errorf("got the programs %q, want cartwheel, cartwheelctl and cartwheeld", got)
 			}
 			_, linked := os.Stat("../../../.git/HEAD")
 			use(t, filepath.Join(into, w.bin), elsewhere, w.name != "go install" || linked == nil)

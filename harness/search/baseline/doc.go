@@ -6,6 +6,10 @@
 // files. So the baseline is also checked for its own claims. Workload programs and fault scripts
 // are part of the test, and always come from the working tree.
 //
+// The directory has its own .git, and a commit that a shallow clone lacks is fetched from origin.
+// Its build gets its own cache mounts in a Dockerfile, and its own Cargo directories in the command
+// rebuild. A hunt warns below its verdict if the code differs but the nodes run the same programs.
+//
 // A revision borrows from the working tree what it lacks in order to be tested, such as a target
 // file that was added later, a compiled client, or a library beside the repository. It never
 // borrows the store's code: a baseline that ran the new code would hide every regression. [Prepare]
