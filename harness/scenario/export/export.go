@@ -221,7 +221,7 @@ func (o Options) conclude(c candidate, all []candidate) harness.Verdict {
 
 	switch {
 	case c.failed == trialsWanted:
-		o.Progressf("%s\nnext: keep it as %s_test.go in this folder, and run it as docs/guides/SCENARIOS.md shows",
+		o.Progressf("%s\nnext: keep it as %s_test.go, and run it as docs/guides/SCENARIOS.md shows",
 			measured, strings.ReplaceAll(c.config.Suite, "-", "_"))
 		return harness.Valid
 	case c.runs == 0:
