@@ -40,6 +40,8 @@ type ConvergenceCheck[R, W any] struct {
 	exempt, unconvergedUndisturbed             int
 	// compared counts the keys that could have diverged: they were written, and read more than once.
 	compared int
+	// differOtherwise counts the keys on which nodes differ, and that the check of lost writes reports.
+	differOtherwise int
 
 	lateConvergence       []time.Duration // when the keys converged that had not in their first round
 	readNodes, staleNodes map[harness.NodeID]bool
@@ -97,7 +99,11 @@ func (c *ConvergenceCheck[R, W]) Add(k Key[R, W]) (kind string) {
 		return StaleReplicaKind
 	case Divergent:
 		return DivergentKind
-	case Lost, Resurrected, Unread:
+	case Lost, Resurrected:
+		if k.Differ {
+			c.differOtherwise++
+		}
+	case Unread:
 	}
 	return ""
 }
@@ -157,6 +163,10 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = c.describeViolations(keys)
+	case f.Verdict == harness.Valid && c.differOtherwise > 0:
+		f.Summary = "the nodes differ on " + story.Count(c.differOtherwise, "key", "keys") +
+			" with a lost write or a resurrected value"
+		f.Unchecked, f.Claims = true, []harness.ClaimResult{claim.NotExercised(ClaimName(!c.NeverRepairs), f.Summary)}
 	case f.Unchecked && c.answeredBySeveral > 0:
 		f.Summary = "no key was written"
 	case f.Unchecked:

@@ -109,6 +109,14 @@ func describedStores() []describedStore {
 			breaks: "convergence without reads", needs: convergingCopies, isUndecided: true,
 		},
 		{
+			name: "catches up on a few keys while copies are read", repair: "automatic",
+			design: own(antiEntropy, func(d *replicaDesign) {
+				slowCopies(19 * s)(d)
+				d.copySlowdown, d.outageStart = s, d.outageEnd-s/5
+			}),
+			breaks: "convergence without reads", needs: convergingCopies, isUndecided: true,
+		},
+		{
 			name: "serves before it has its data", repair: repairCommand, fault: "kill",
 			design: own(operatorRepair, func(d *replicaDesign) { d.reads, d.servesEmpty = overlappingQuorums, true }),
 			breaks: "no stale reads", needs: survivesRestart,

@@ -5,12 +5,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/history/timeline"
 )
 
 // diagnosticCopyKeysMax limits for how many keys the local copies are read when no claim needs
@@ -58,8 +60,10 @@ func (f *keyReader) awaitCopiesConverged(
 		return compare(ctx, keys)
 	}
 
-	if w.Terms.Replication.Converges { // the keys that are read in time must stand for all
-		keys = sampleKeys(f.opts.Stream("copies"), keys, len(keys))
+	if w.Terms.Replication.Converges {
+		if keys, err = f.likelyStaleKeysFirst(); err != nil {
+			return 0, false, err
+		}
 	}
 
 	switch claimed := w.Terms.Replication; {
@@ -75,6 +79,28 @@ func (f *keyReader) awaitCopiesConverged(
 
 	f.readCopies(ctx, keys, false)
 	return 0, false, nil
+}
+
+// likelyStaleKeysFirst returns all keys in random order, but first those with an indeterminate write
+// or a write during a fault. The time to settle may suffice only to read the first ones, and a key
+// that needed no repair says nothing about it.
+func (f *keyReader) likelyStaleKeysFirst() ([]string, error) {
+	h, err := f.History()
+	if err != nil {
+		return nil, err
+	}
+
+	faults, mayBeStale := timeline.Attempts(h.Shared()), make(map[string]bool)
+	for op := range h.Lines() {
+		isActive := func(w timeline.Window) bool { return w.Begun <= op.Time && op.Time <= w.To }
+		if op.Process >= 0 && op.Changes() && (op.Kind == harness.Info || slices.ContainsFunc(faults, isActive)) {
+			mayBeStale[strings.Clone(op.Key)] = true
+		}
+	}
+
+	keys := sampleKeys(f.opts.Stream("copies"), f.load.Keys, len(f.load.Keys))
+	first := selectKeys(keys, func(key string) bool { return mayBeStale[key] })
+	return append(first, withoutKeys(keys, first)...), h.Err()
 }
 
 // fullOwnerCheckKeys is for how many keys every node is asked to name the owners.
