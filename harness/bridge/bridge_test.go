@@ -269,6 +269,7 @@ func TestSplit(t *testing.T) {
 		{"\n a b\n\n", []string{"a", "b"}},
 		{"a \\\n  b\\\nc \"d \\\ne\"", []string{"a", "bc", "d e"}},
 		{"sh -c 'a\nb \\\n\"' \"c\n'\"", []string{"sh", "-c", "a\nb \\\n\"", "c\n'"}},
+		{`a "b\(c\) \t \" \\ \$" \(`, []string{"a", `b\(c\) \t " \ $`, "("}},
 		{"a\nb", nil},
 		{"a 1\r\n\r\n  b 2\r\n", nil},
 		{"# a\nb", nil},

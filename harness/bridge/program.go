@@ -43,14 +43,18 @@ func Split(command string) ([]string, error) {
 }
 
 // cutCommand cuts a text at the line break at which a shell would end the first command. It joins
-// the lines that a backslash continues. Package shellwords does neither.
+// the lines that a backslash continues, and escapes the backslashes that a shell keeps in double
+// quotes. Package shellwords does none of these.
 func cutCommand(text string) (command, rest string) {
 	var joined []byte
 	var quote byte
 	for i := 0; i < len(text); i++ {
 		switch c := text[i]; {
 		case c == '\\' && quote != '\'' && i+1 < len(text):
-			if i++; text[i] != '\n' {
+			if i++; quote == '"' && !strings.Contains("\"\\$`\n", text[i:i+1]) {
+				joined = append(joined, c)
+			}
+			if text[i] != '\n' {
 				joined = append(joined, c, text[i])
 			}
 			continue

@@ -199,7 +199,8 @@ func splitScript(script string) (commands [][]shellWord) {
 			if i++; script[i] != '\n' {
 				w.text, w.offsets = append(w.text, script[i]), append(w.offsets, i)
 			}
-		case quote != 0 || !strings.ContainsRune("'\" \t\n;&|()`<>#", rune(c)), c == '#' && len(w.text) > 0:
+		case quote != 0 || !strings.ContainsRune("'\" \t\n;&|()`<>#", rune(c)), c == '#' && len(w.text) > 0,
+			c == '(' && len(w.text) > 0 && script[i-1] != '$': // as in a connection string without its quotes
 			w.text, w.offsets = append(w.text, c), append(w.offsets, i)
 		case c == '\'', c == '"':
 			quote = c

@@ -21,6 +21,7 @@ var commands = map[string]string{
 	"c|redis://:one@a:1,redis://:two@b:1":                          "c|redis://:#@a:1,redis://:#@b:1",
 	"c|https://t0k@host/?x=1&api_key=abc&y=2":                      "c|https://#@host/?x=1&api_key=#&y=2",
 	"c|root:pw1@tcp(db:3306)/x":                                    "c|root:#@tcp(db:3306)/x",
+	"sh|-c|c root:pw1@tcp(db:3306)/x":                              "sh|-c|c root:#@tcp(db:3306)/x",
 	"c|password=abc host=db":                                       "c|password=# host=db",
 	"c|Server=db;Pwd=abc;Uid=me":                                   "c|Server=db;Pwd=#;Uid=me",
 	`c|{"user": "me", "password": "a b"}`:                          `c|{"user": "me", "password": "#"}`,
