@@ -36,8 +36,9 @@ func scenarioCheckers(collectsTombstones bool) []harness.Checker {
 	for _, c := range checker.Under(claims, checker.Sanity(), checker.LostWrites()) {
 		all = append(all, checker.ForKeys(c.Name(), keepsSiblings, c))
 	}
-	all = append(all, index.Share(checker.Under(claims, checker.Convergence(), checker.Audits(), checker.Availability())...)...)
-	return append(all, quorumsChecker())
+
+	ofAllKeys := checker.Under(claims, checker.Convergence(), checker.Audits(), checker.Availability())
+	return append(append(all, index.Share(ofAllKeys...)...), quorumsChecker())
 }
 
 // ReadRepairWorkload is [ScenarioWorkload] on a store that has only read repair. Keys that nobody reads
@@ -50,7 +51,7 @@ func readRepairWorkload() harness.Workload {
 	w.Read.Strict, w.Write.Strict = true, true
 	w.Store = harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1}
 
-	w.Checkers = index.Share(checker.Under(checker.Claims{}, checker.Sanity(), checker.Audits(), checker.Availability())...)
+	w.Checkers = index.Share(checker.Sanity(), checker.Audits(), checker.Availability())
 	w.Checkers, w.IfCollected = append(w.Checkers, quorumsChecker(), readRepairChecker()), nil
 	w.Invoke, w.RoundsGenerator = w.Perform, episodeGenerator(w, requestOptions{})
 	return w

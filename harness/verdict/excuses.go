@@ -88,7 +88,8 @@ func excuseEffectsOfFailedFaults(res harness.Result, h *batch.History) {
 		why := fmt.Sprintf("cartwheel has failed in fault %s (%s %s)", r.Fault.ID, r.Fault.Kind, r.Fault.Name)
 		for i, f := range res.Findings {
 			follows := func(line int) bool {
-				return spans[line].To >= r.Evidence.FailedAt && (f.Checker != crash.Name || r.Fault.Affects(nodes[line]))
+				mayBeAffected := f.Checker != crash.Name || r.Fault.Affects(nodes[line])
+				return mayBeAffected && spans[line].To >= r.Evidence.FailedAt
 			}
 			excuse(&res.Findings[i], doubt.FaultNotVerified, why, func(a harness.Anomaly) bool {
 				return len(a.Ops) == 0 || !isProvedByItsOps(f, a) || slices.ContainsFunc(a.Ops, follows)

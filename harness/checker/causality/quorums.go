@@ -97,7 +97,7 @@ func explainUnmetContext(k *index.Key, a, earlier *index.Answer) harness.Anomaly
 	get, put := k.Lines[a.Inv], k.Lines[k.FirstMissing(a, earlier.Covered).Inv]
 	return harness.Anomaly{
 		Key: k.Name, Element: story.Element(put),
-		Ops: []int{put.Index, k.Lines[earlier.Inv].Index, k.Lines[earlier.Done].Index, get.Index, k.Lines[a.Done].Index},
+		Ops: []int{put.Index, k.Lines[earlier.Done].Index, get.Index, k.Lines[a.Done].Index},
 		Story: []string{fmt.Sprintf("%s of key %s misses %s, although its context covers that write.",
 			story.Subject(get), k.Name, story.Op(put))},
 	}
