@@ -26,27 +26,27 @@ func WithHeaders(conn grpc.ClientConnInterface, headers ...string) grpc.ClientCo
 }
 
 type connWithHeaders struct {
-	grpc.ClientConnInterface          // may be a streamingConn
+	grpc.ClientConnInterface          // may be a StreamingConn
 	headers                  []string // of every call
 }
 
-// A streamingConn is a connection that takes headers as an argument and the id of the request from
+// A StreamingConn is a connection that takes headers as an argument and the id of the request from
 // the context (see package callstream).
-type streamingConn interface {
+type StreamingConn interface {
 	Try(
 		ctx context.Context, headers []string, method string, args, reply any, opts ...grpc.CallOption,
 	) (handled bool, err error)
-	Beneath() grpc.ClientConnInterface // for calls that it does not handle
+	UnaryConn() grpc.ClientConnInterface // for calls that it does not handle
 }
 
 // Invoke makes a call.
 func (s *connWithHeaders) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	conn := s.ClientConnInterface
-	if c, ok := conn.(streamingConn); ok {
+	if c, ok := conn.(StreamingConn); ok {
 		if handled, err := c.Try(ctx, s.headers, method, args, reply, opts...); handled {
 			return err
 		}
-		conn = c.Beneath()
+		conn = c.UnaryConn()
 	}
 	headers := s.headers
 	if id := store.RequestOf(ctx); id != "" {

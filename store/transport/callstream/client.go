@@ -20,6 +20,7 @@ import (
 
 	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
+	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
 
@@ -91,6 +92,8 @@ func (c *Client) Invoke(ctx context.Context, method string, args, reply any, opt
 	}
 	return c.Connection.Invoke(ctx, method, args, reply, opts...)
 }
+
+var _ rpc.StreamingConn = (*Client)(nil)
 
 // UnaryConn returns the connection for ordinary calls.
 func (c *Client) UnaryConn() grpc.ClientConnInterface { return c.Connection }

@@ -125,7 +125,7 @@ func (ps *processState) dial(to store.Member) grpc.ClientConnInterface {
 	case nil:
 		return nil
 	case streamCarrier:
-		return monitoredStreamConn{monitoredConn{c.Beneath(), ps, to.ID}, c}
+		return monitoredStreamConn{monitoredConn{c.UnaryConn(), ps, to.ID}, c}
 	default:
 		return monitoredConn{c, ps, to.ID}
 	}
@@ -147,7 +147,7 @@ type streamCarrier interface {
 	Try(
 		ctx context.Context, headers []string, method string, req, answer any, o ...grpc.CallOption,
 	) (handled bool, err error)
-	Beneath() grpc.ClientConnInterface
+	UnaryConn() grpc.ClientConnInterface
 }
 
 // A monitoredStreamConn is a conn that also monitors the calls that a carrier sends.
@@ -156,7 +156,7 @@ type monitoredStreamConn struct {
 	carrier streamCarrier
 }
 
-func (s monitoredStreamConn) Beneath() grpc.ClientConnInterface { return s.monitoredConn }
+func (s monitoredStreamConn) UnaryConn() grpc.ClientConnInterface { return s.monitoredConn }
 
 func (s monitoredStreamConn) Try(
 	ctx context.Context, headers []string, method string, req, answer any, o ...grpc.CallOption,
