@@ -203,8 +203,7 @@ var guaranteeTable = []guarantee{
 		checker:  "recency",
 		kinds:    []string{causality.Stale}, modes: strictModes,
 		note: "only if every read quorum intersects every write quorum. It holds if a node is restored from a backup " +
-			"or loses its database, but not on a snapshot or a wiped disk, which a node may notice late or never. " +
-			"A node whose backup has no other member notices only when a peer reaches it",
+			"or loses its database. A node notices a wiped disk only once it reaches a peer, and a snapshot late or never",
 	},
 	{
 		property: "read your writes: a session sees its own acknowledged writes",

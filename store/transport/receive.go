@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -125,9 +126,11 @@ func (l limitingRegistrar) readMessage(stream messageReader, size int, reserve r
 	defer upload.End()
 
 	// Only the end of the call interrupts a read, so another goroutine has to wait for the sender.
+	// After an eviction it ends with the call, so nothing can wait for it here.
 	var data mem.BufferSlice
+	var reading sync.WaitGroup
 	done := make(chan error, 1)
-	go func() {
+	reading.Go(func() {
 		for rest := size; rest > 0; rest -= admission.LargeBytes {
 			part, err := stream.Read(min(rest, admission.LargeBytes))
 			if err != nil {
@@ -138,7 +141,7 @@ func (l limitingRegistrar) readMessage(stream messageReader, size int, reserve r
 			upload.Received(part.Len())
 		}
 		done <- nil
-	}()
+	})
 
 	select {
 	case err := <-done:
