@@ -198,7 +198,9 @@ func (p *planner) nodesToKillInTurn() []harness.NodeID {
 	}
 	return filter(p.offer.DataNodeNames, func(n harness.NodeID) bool {
 		row := result.SituationRowName(killSituation(n))
-		return !slices.ContainsFunc(p.log, func(e *logEntry) bool { return slices.Contains(e.Summary.Tried, row) })
+		return !slices.ContainsFunc(p.log, func(e *logEntry) bool {
+			return e.Summary != nil && slices.Contains(e.Summary.Tried, row)
+		})
 	})
 }
 

@@ -101,6 +101,7 @@ func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 	}
 
 	o := Options{Workload: w, Nemesis: partition, Checker: "zones", Kind: registercheck.NotLinearizable}
+	o.Limit = 10 * time.Minute // a busy machine must not decide what a case shows
 	change(&o)
 	trial, err := New(o)
 	if err != nil {

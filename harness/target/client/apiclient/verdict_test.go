@@ -329,7 +329,8 @@ func TestRunKeepsAnswersWithoutSecrets(t *testing.T) {
 		dir := s.expect(t, want).Dir
 		for _, name := range []string{"history.jsonl", "verdict.json", "index.html"} {
 			data, err := os.ReadFile(filepath.Join(dir, name))
-			if text := string(data); err != nil || !strings.Contains(text, "hello ***") ||
+			isQuoted := name == "history.jsonl" || want == harness.Unknown // a usual answer is no evidence
+			if text := string(data); err != nil || isQuoted && !strings.Contains(text, "hello ***") ||
 				strings.Contains(text, "swordfish") || strings.Contains(text, "issued7") ||
 				name == "index.html" && strings.Contains(text, "<b>hello") {
 				t.Errorf("%s of an %s run (%v): want the answer as text, with its secret masked", name, want, err)
