@@ -29,6 +29,17 @@ type rollCall struct {
 	done      chan struct{} // closed when the node may serve
 	waiters   atomic.Int64
 	cancel    context.CancelFunc
+
+	isAbandoned atomic.Bool // the node was closed before it had its answers, so it must not serve
+}
+
+func (r *rollCall) isDone() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // rollCalls owns the goroutines of a node's roll calls.
@@ -47,6 +58,9 @@ func (c *rollCalls) Close() {
 	c.mu.Unlock()
 
 	if r := c.latest.Load(); r != nil {
+		if !r.isDone() {
+			r.isAbandoned.Store(true)
+		}
 		r.cancel()
 	}
 	c.wg.Wait()
@@ -116,10 +130,11 @@ func (n *Node) AwaitRollCall(ctx context.Context, purpose transport.Purpose) err
 			return nil
 		}
 
-		select {
-		case <-r.done:
+		switch isDone := r.isDone(); {
+		case r.isAbandoned.Load():
+			return fmt.Errorf("%s was closed before its peers had answered: %w", n.config.ID, store.ErrDown)
+		case isDone:
 			return nil
-		default:
 		}
 
 		place := int(r.waiters.Add(1))
