@@ -115,16 +115,17 @@ func (m *availabilityModel) checkDuringIntervention(r calls.Call, c *finding.Col
 	}
 }
 
-// mayStillBeLearningMembers reports whether a node that did not serve in the previous intervention
-// may not have heard of the members yet. It asks one random seed in each round of gossip.
+// mayStillBeLearningMembers reports whether a node that did not serve when it last ran may not have
+// heard of the members yet. It asks one random seed in each round of gossip.
 func (m *availabilityModel) mayStillBeLearningMembers(r calls.Call, in timeline.Window) bool {
-	var previous timeline.Window
+	var learning []harness.NodeID
 	for _, w := range m.timeline.Windows {
 		if isIntervention(w) && w.From < in.From {
-			previous = w
+			hasRun := func(n harness.NodeID) bool { return !slices.Contains(w.Fault.Intervention.Down, n) }
+			learning = append(slices.DeleteFunc(learning, hasRun), w.NodesIn(harness.NotServing)...)
 		}
 	}
-	return len(previous.NodesIn(harness.NotServing)) > 0 && r.Inv.Time < in.From+faultRecoveryTime
+	return len(learning) > 0 && r.Inv.Time < in.From+faultRecoveryTime
 }
 
 // mustHaveWhatItNeeds reports whether the nodes that serve during an intervention must be able to

@@ -124,6 +124,22 @@ func TestNodeHasTimeToLearnMembers(t *testing.T) {
 	}
 }
 
+func TestNodeLearnsNoMembersWhileItIsDown(t *testing.T) {
+	lost := timeline.Window{
+		Fault: harness.Fault{Intervention: &harness.Intervention{}}, Impaired: conditions{"n2": harness.NotServing},
+	}
+	next, request := timeline.Window{From: 10 * time.Second}, calls.Call{Inv: &harness.Op{Time: 13 * time.Second}}
+
+	for down, want := range map[harness.NodeID]bool{"n2": true, "n3": false} {
+		between := timeline.Window{From: time.Second}
+		between.Fault.Intervention = &harness.Intervention{Down: nodes{down}}
+		m := &availabilityModel{timeline: &timeline.Timeline{Windows: []timeline.Window{lost, between, next}}}
+		if got := m.mayStillBeLearningMembers(request, next); got != want {
+			t.Errorf("with %s down in between: got %t, want %t", down, got, want)
+		}
+	}
+}
+
 func TestAvailabilityIsUnknownIfNoRequestHadToBeServed(t *testing.T) {
 	got := checkIntervention(t, harness.Intervention{Down: nodes{"n3"}}, conditions{"n2": harness.NotServing},
 		"1 put y v fail node=n1 at=6s")
