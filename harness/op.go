@@ -153,6 +153,14 @@ type Request struct {
 	MayBeFull bool `json:"may_be_full,omitempty"`
 }
 
+// Options returns a request's own options, or else those of its run.
+func (o Op) Options(p Plan) Request {
+	if o.Request != nil {
+		return *o.Request
+	}
+	return Request{Read: p.Read, Write: p.Write}
+}
+
 // A Page is the request of a [Scan].
 type Page struct {
 	Prefix string `json:"prefix"`

@@ -25,7 +25,10 @@ const ownerKeysQuorum = 2
 // bucketFlags returns the buckets of a cluster that the harness starts, in the syntax of the
 // --bucket flag.
 func bucketFlags(o harness.StoreOptions) []string {
-	all := []string{"lww:last-write-wins", fmt.Sprintf("owners:r=%d,w=%[1]d,pr=%[1]d,pw=%[1]d,repair=blocking", ownerKeysQuorum)}
+	all := []string{
+		"lww:last-write-wins",
+		fmt.Sprintf("owners:r=%d,w=%[1]d,pr=%[1]d,pw=%[1]d,repair=blocking", ownerKeysQuorum),
+	}
 	if o.Durability != "" {
 		all = []string{":durability=all", all[0] + ",durability=all", all[1] + ",durability=all"}
 	}

@@ -33,7 +33,7 @@ func (c plannedChecker) Check(ctx context.Context, h []harness.Op) harness.Findi
 
 func quorumsChecker() harness.Checker {
 	return plannedChecker{causality.QuorumsName, func(p harness.Plan) harness.Checker {
-		owners := func(op harness.Op) int { return ownersReached(op, optionsOf(op, p)) }
+		owners := func(op harness.Op) int { return ownersReached(op, op.Options(p)) }
 		return causality.Quorums{Replicas: p.Store.ReplicasOrDefault(), Owners: owners}.Checker()
 	}}
 }
@@ -41,7 +41,7 @@ func quorumsChecker() harness.Checker {
 func readRepairChecker() harness.Checker {
 	return plannedChecker{replica.ReadRepairName, func(p harness.Plan) harness.Checker {
 		return replica.ReadRepair{Nodes: p.Nodes, Repairs: func(get harness.Op) bool {
-			o := optionsOf(get, p).Read
+			o := get.Options(p).Read
 			return o.N == 0 && o.Repair != "none" && o.Repair != "sampled"
 		}}.Checker()
 	}}
@@ -61,14 +61,6 @@ func withQuorumsChecker(w harness.Workload) harness.Workload {
 		w.IfCollected = append(slices.Clip(w.IfCollected), quorumsChecker())
 	}
 	return w
-}
-
-// optionsOf returns a request's own options, or else those of its run.
-func optionsOf(op harness.Op, p harness.Plan) harness.Request {
-	if op.Request != nil {
-		return *op.Request
-	}
-	return harness.Request{Read: p.Read, Write: p.Write}
 }
 
 // ownersReached returns how many owners a successful get has read, or a write has on disk.

@@ -34,7 +34,7 @@ func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.R
 	took := r.Latency()
 	if !m.timeline.FaultFree(r.Inv.Time-faultRecoveryTime, r.Done.Time) {
 		if took > faultLatencyMax && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
-			m.optionsOf(*r.Inv).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
+			r.Inv.Options(m.plan).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
 			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) && !m.mayAwaitOwners(r) {
 			return fmt.Sprintf("took %v, although enough nodes were in reach", took.Round(time.Millisecond))
 		}

@@ -82,7 +82,7 @@ func (m *availabilityModel) steadyIntervention(from, to time.Duration) (in timel
 // had to return a write and did not.
 func (m *availabilityModel) checkDuringIntervention(r calls.Call, c *finding.Collector) {
 	need, strict := m.requiredQuorum(*r.Inv)
-	if need == 0 || strict || m.keys[r.Inv.Key] == nil || m.optionsOf(*r.Inv).MayBeFull {
+	if need == 0 || strict || m.keys[r.Inv.Key] == nil || r.Inv.Options(m.plan).MayBeFull {
 		return
 	}
 	m.sloppyAfterInterventions++

@@ -104,18 +104,11 @@ func (m *availabilityModel) recordFirstFailedWrite(op harness.Op) {
 	}
 }
 
-// optionsOf returns a request's own options, or else those of the plan.
-func (m *availabilityModel) optionsOf(op harness.Op) harness.Request {
-	if op.Request != nil {
-		return *op.Request
-	}
-	return harness.Request{Read: m.plan.Read, Write: m.plan.Write}
-}
-
 // requiredQuorum returns a request's quorum size, and whether only owners count. The size is 0 if
 // it is left to the store's default, or if the request has further conditions.
 func (m *availabilityModel) requiredQuorum(op harness.Op) (need int, strict bool) {
-	r, w := m.optionsOf(op).Read, m.optionsOf(op).Write
+	options := op.Options(m.plan)
+	r, w := options.Read, options.Write
 	if op.IsWrite() {
 		if w.N != 0 || w.PW != 0 || w.DW != 0 || w.NodeConfirms != 0 || m.plan.Store.HintBytes != 0 {
 			return 0, w.Strict
@@ -135,7 +128,7 @@ func (m *availabilityModel) mustServe(op harness.Op, at *timeline.Reach) bool {
 		return need > 0 && at.MustServe(op.Node, need, op.IsWrite())
 	}
 	owners := m.owners[op.Key]
-	if !op.IsWrite() && m.optionsOf(op).Read.Repair == "blocking" {
+	if !op.IsWrite() && op.Options(m.plan).Read.Repair == "blocking" {
 		// The repaired replicas must intersect every later read quorum.
 		need = max(need, len(owners)-need+1)
 	}
@@ -182,7 +175,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 		}
 	}
 
-	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.isStoreAccountable(r, at) {
+	if at.Uncertain || r.Inv.Options(m.plan).MayBeFull || !m.isStoreAccountable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {
@@ -227,7 +220,7 @@ func (m *availabilityModel) isMisrouted(r calls.Call) bool {
 	}
 	return m.plan.Store.Routed && r.Done.Meta != nil && r.Done.Meta.Forwarded &&
 		// With a smaller N, the client may pick a non-owner.
-		r.Inv.Time >= knows && m.optionsOf(*r.Inv).Write.N == 0 &&
+		r.Inv.Time >= knows && r.Inv.Options(m.plan).Write.N == 0 &&
 		m.timeline.FaultFree(r.Inv.Time-layoutLearningTime, r.Done.Time)
 }
 

@@ -592,7 +592,7 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	}
 
 	switch {
-	case !r.MustConverge(c.repairs), !r.Differ && !k.isWritten(): // the claim is not about such keys
+	case !r.MustConverge(c.repairs), !r.Differ && !k.IsWritten(): // the claim is not about such keys
 	case !r.AllAnswered():
 		c.convergenceCases.Exempt(finalReadsUnconverged)
 	case !r.Differ:

@@ -72,9 +72,7 @@ func (f FinalState) writesMissingFrom(k *keyHistory, read *operation) []*operati
 	return nil
 }
 
-func (k realTimeAdapter) IsWritten() bool { return k.isWritten() }
-
-func (k *keyHistory) isWritten() bool {
+func (k *keyHistory) IsWritten() bool {
 	return slices.ContainsFunc(k.ops, func(w *operation) bool { return w.isWrite() && w.outcome != harness.Fail })
 }
 

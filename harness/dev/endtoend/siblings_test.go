@@ -40,7 +40,8 @@ func TestExampleWithSiblingsPassesItsSpecs(t *testing.T) {
 	}
 
 	p.expect(valid, "client check", "The check passed")
-	p.expect(valid, "test --time 10s --rate 30 --workload delete", "VALID: siblings satisfied eventual consistency with siblings")
+	p.expect(valid, "test --time 10s --rate 30 --workload delete",
+		"VALID: siblings satisfied eventual consistency with siblings")
 
 	c := exec.CommandContext(t.Context(), "sh", "-c",
 		`go mod edit -replace=cartwheel="$0" && go mod tidy && go test -tags nodrivers -v -timeout 30m`, root)

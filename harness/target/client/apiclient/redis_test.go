@@ -89,7 +89,10 @@ func TestRedisReplyToRead(t *testing.T) {
 		{name: "no reply", get: redisGet, fails: true},
 		{name: "list as a value", get: redisGet, reply: "*1\r\n+a\r\n", fails: true},
 		{name: "siblings", get: "get: {call: V $key, siblings: .}\n", reply: "*2\r\n+a\r\n:7\r\n", want: []string{"a", "7"}},
-		{name: "error as an item", get: "get: {call: MGET $key, value: 0}\n", reply: "*1\r\n-no upstream host\r\n", fails: true},
+		{
+			name: "error as an item", get: "get: {call: MGET $key, value: 0}\n",
+			reply: "*1\r\n-no upstream host\r\n", fails: true,
+		},
 		{name: "error as a sibling", get: "get: {call: V $key, siblings: .}\n", reply: "*2\r\n+a\r\n-b\r\n", fails: true},
 		{name: "deep error", get: "get: {call: V $key, value: 0.0}\n", reply: "*1\r\n*1\r\n-busy\r\n", fails: true},
 		{name: "described error as an item", get: redisGet, reply: "*1\r\n-KEYNOTFOUND key not found\r\n"},
