@@ -151,7 +151,7 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 	switch {
 	case w.mismatches.lasted > 0:
 		text += "\nThe node answers, but it and the client do not understand each other, so the client is the " +
-			"likely cause. Check its protocol, its requests and the port: see docs/guides/CLIENTS.md."
+			"likely cause. Check its protocol, its requests and the port: see docs/guides/YOUR-STORE.md."
 	case w.missingPeers.lasted > 0 && w.mayBeMissingKey:
 		text += "\nThe node fails to read a key that was never written. If the store always answers like this " +
 			"for a missing key, describe the answer in api.get.not-found, or let your client program report no " +

@@ -17,4 +17,21 @@
 // only in which order the steps come: each step begins when the one before has ended.
 //
 // The package does no input or output. Package runner executes the steps.
+//
+// # Requirements and limits
+//
+// The workload is "scan", "delete" or "register": by default the first that the client supports. A
+// hunt runs only the episodes whose faults it may inject. With "owners", an episode cuts off the
+// fallback nodes of some keys. With "get-local" and "converges", it finds a hint that never arrives
+// before a read can repair the key.
+//
+//   - A claim of availability is checked only under partitions, pauses and kills, and not during or
+//     after a change of members.
+//   - A round of requests ends after 3 s. A store that is slow under a fault gets fewer requests,
+//     and so does one under a low --rate. An episode that has reached fewer than 32 keys is
+//     "UNKNOWN".
+//   - An episode is not shrunk. "replay", "regress" and "export --scenario" work on its run as it
+//     is, but "lost-redundancy" has no scenario.
+//   - In a hunt, an episode ends as soon as its keys have converged, unless "tombstones" is shorter
+//     than "settle". "cartwheel test" reads the keys again when "settle" has passed.
 package episode

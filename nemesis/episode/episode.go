@@ -104,7 +104,7 @@ func Find(name string) (Episode, error) {
 			return all[i], nil
 		}
 	}
-	return Episode{}, fmt.Errorf("there is no episode %q; docs/reference/EPISODES.md explains names such as %s",
+	return Episode{}, fmt.Errorf("there is no episode %q; docs/guides/HUNTS.md explains names such as %s",
 		name, "partition.returns")
 }
 

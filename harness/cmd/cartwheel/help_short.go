@@ -22,7 +22,7 @@ const targetUsage = `your target file, which "cartwheel init" writes, or a store
 	`"cartwheel targets" (default: cartwheel.yaml, or else the reference store)`
 
 const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
-	"linearizable; see docs/guides/GUARANTEES.md (default: the target's)"
+	"linearizable; see docs/guides/YOUR-STORE.md (default: the target's)"
 
 const targetNote = `
 

@@ -55,7 +55,7 @@ func TestUserPagesDoNotLinkToDeveloperPages(t *testing.T) {
 // Other tests load or run the example files, so the guides must show exactly those files.
 func TestGuidesQuoteTheExampleFiles(t *testing.T) {
 	for example, guide := range map[string]string{
-		"targets/quorum.yaml": "GUARANTEES.md",
+		"targets/quorum.yaml": "YOUR-STORE.md",
 		"targets/zones.yaml":  "RECIPES.md",
 		"written_once.py":     "EXTEND.md",
 		"fault.sh":            "EXTEND.md",

@@ -109,7 +109,7 @@ var severeKinds = []Kind{
 	{
 		ID: "lost-redundancy", Name: "loss(es) of redundancy", RestsOnFailedRequests: true,
 		section: availabilitySection,
-		meaning: "In a [check of redundancy](EPISODES.md#the-check-of-redundancy), keys cannot be read or " +
+		meaning: "In a [check of redundancy](../guides/HUNTS.md#the-check-of-redundancy), keys cannot be read or " +
 			"written while one node is away. Usually the replica on another node is dead.",
 	},
 	{ID: "lost-copy", Name: "lost replica(s)"},

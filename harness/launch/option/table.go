@@ -167,7 +167,7 @@ var Table = []Option{
 	{
 		Name: "client", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Client },
-		Usage: "your client program for the store, such as ./client.py; see docs/guides/CLIENTS.md",
+		Usage: "your client program for the store, such as ./client.py; see docs/reference/CLIENT-PROTOCOL.md",
 	},
 	{
 		Name: "promises", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,

@@ -68,4 +68,25 @@
 //
 // A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
 // each choice is made is in weights.go, and testdata/choices.txt shows the effect.
+//
+// # What a hunt varies
+//
+// Each run has its own seed, which counts up from --first. A run has one workload, or all at once
+// on separate keys. Transactions and workload programs run alone. Most faults outlast the time in
+// "notice", and rapid ones take about 100 ms. Values have a few bytes, up to 4 KiB, or up to
+// "value-limit".
+//
+// On an existing cluster, a hunt keeps the default load and size of values, and uses neither rapid
+// restarts nor aimed faults. By default it injects only the faults of "--nemesis all", and those
+// that ask the store which node to hit, such as "kill=leader".
+//
+// Long runs begin after twelve episodes, or after half of the budget but at least four minutes. A
+// store may give up on a peer long after it has detected a fault. Every hunt therefore has a
+// partition of about 40 s, or longer if "notice" is above 35 s. Without "notice", it also has one
+// of about 15 s. If the budget was too short for these runs, the last screen says so. --time and
+// --fault-time turn them off.
+//
+// In the state file, a failure whose anomaly does not occur again is listed as "not seen since". It
+// is removed after 30 days, unless it is a known failure. Correct stores have frequent errors now
+// and then, so the result does not list such failures while they are undecided.
 package hunt

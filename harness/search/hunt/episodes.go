@@ -78,7 +78,7 @@ func (p *planner) checkEpisodeChoice() error {
 		return engine.Invalidf("%w", err)
 	}
 	if name != "" && len(p.possibleEpisodes()) == 0 {
-		return engine.Invalidf("--episode %s: no such episode is possible in this hunt; docs/reference/EPISODES.md "+
+		return engine.Invalidf("--episode %s: no such episode is possible in this hunt; docs/guides/HUNTS.md "+
 			"says which nodes, faults, workloads and flags they need", name)
 	}
 	return nil

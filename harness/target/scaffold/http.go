@@ -46,7 +46,7 @@ func (p *project) httpClientFields() []targetField {
 	}
 
 	fields := []targetField{
-		statedField("protocol", "http", "or grpc or redis; for other protocols see docs/guides/CLIENTS.md"),
+		statedField("protocol", "http", "or grpc or redis; for other protocols see docs/guides/YOUR-STORE.md"),
 		api,
 		statedField("  get", "", ""),
 		call("GET", calls["GET"]),

@@ -26,9 +26,9 @@ func (p *project) renderTargetFile(ctx context.Context, client []targetField) (s
 	}
 
 	model := unfilledField("promises",
-		"the store's guarantee, such as linearizable, quorum or eventual; see docs/guides/GUARANTEES.md")
+		"the store's guarantee, such as linearizable, quorum or eventual; see docs/guides/YOUR-STORE.md")
 	if p.keepsSiblings {
-		model = guessedField("promises", "siblings", "the API has contexts; see docs/guides/GUARANTEES.md")
+		model = guessedField("promises", "siblings", "the API has contexts; see docs/guides/YOUR-STORE.md")
 	}
 	return renderTemplate(targetTemplate, map[string]any{
 		"Model":    model,

@@ -10,4 +10,14 @@
 //
 // Users commit names to their repositories. A name therefore contains nothing that depends on a
 // seed, a build or the wording of reports, and a form that was once printed must keep its meaning.
+//
+// The restart of a crashed node counts as a kill. On an existing cluster, a failure may be named
+// "without faults" although a fault of an earlier run caused it.
+//
+// Grouping never changes the verdict: a new failure fails the hunt even if a known bug might
+// explain it. Only a second view of the same violation is left out, such as a listing that lacks
+// the very key whose write was lost.
+//
+// In the field "known" of a target file, "failure" and "fault" may contain templates with settings,
+// and an entry is ignored if its template yields no text.
 package failure

@@ -63,7 +63,7 @@ func (api *API) adviceFor(e *exchange) (lines []string) {
 	case e.answer.decodeErr != nil && api.options.Protocol == GRPC:
 		return []string{"Check that api.proto is the file from which the store was built."}
 	case e.answer.decodeErr != nil, e.answer.meaning == statusRedirect && e.outcome == outcomeUnexpected:
-		lines = append(lines, "Only a client program can handle this answer: see docs/guides/CLIENTS.md.")
+		lines = append(lines, "Only a client program can handle this answer: see docs/reference/CLIENT-PROTOCOL.md.")
 	case e.outcome == outcomeUnexpected:
 		lines = append(lines, "If the request is wrong, correct it in api."+f.name+".")
 	case f.listing != nil:
@@ -142,7 +142,7 @@ func (l *listing) adviceForTrialPages(pages []*exchange, prefix string) []string
 			return []string{
 				fmt.Sprintf("The healthy store listed %q, and not the keys such as %q.", names[0], prefix+"0"),
 				"If the answer has the keys elsewhere or in base64, correct api.scan.keys: see docs/reference/API.md.",
-				"If the store encodes or shortens keys, write a client program: see docs/guides/CLIENTS.md.",
+				"If the store encodes or shortens keys, write a client program: see docs/reference/CLIENT-PROTOCOL.md.",
 				"If it should list keys as they were written, set this in api.scan:", "  listed-as: " + keyStep,
 			}
 		}
