@@ -17,4 +17,7 @@
 // client that ignores its deadline: Record waits for it only up to a limit.
 //
 // All times are relative to the start of the load.
+//
+// A failure to inject or to heal a fault makes later violations unknown. A node that does not
+// start, and a membership change or a hook that the store refuses, are not such failures.
 package runner

@@ -12,4 +12,8 @@
 //
 // At the end of a run the harness reads every key through every node. Checkers treat these reads
 // as those of one more client.
+//
+// If the target file's "tombstones" is under 5 minutes, the load of the workload "delete" by
+// default lasts long enough to write keys again after their tombstones are gone. The workload
+// "counter" adds numbers from 1 to 5.
 package kv

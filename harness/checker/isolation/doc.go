@@ -30,4 +30,7 @@
 //
 // Transactions have no predicate reads, so phantoms are not checked. Checkers are safe for
 // concurrent use, and the same history always gives the same finding.
+//
+// The models also have Adya's names: PL-1, PL-2, PL-2.99, PL-SI, PL-3 and PL-SS. Any name may begin
+// with a colon, as in EDN.
 package isolation

@@ -19,4 +19,7 @@
 // A store may abort transactions or shed load at any time. If it does so without faults, only a
 // node that serves nothing at all counts. If the runner found its machine overloaded during a
 // period, a violation there makes the run unknown.
+//
+// A node counts as away after damage to its disk or a change of its membership, until the end of
+// the run. Nodes that have joined do not count.
 package uptime

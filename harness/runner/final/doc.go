@@ -29,4 +29,24 @@
 //
 // Package nodestate decides the probes. The cases in which a correct store may refuse a request are
 // in package property: refusals.go, unreadable.go and hangs.go.
+//
+// # Which reads are made
+//
+// The phase skips the late reads if the store is linearizable or has a "quiescent" command, and in
+// some runs of a hunt.
+//
+// If all copies of a key are equal and have its last write, the key is read once through one node,
+// and through each node whose clients have used an earlier value, which it may have cached. 24 such
+// keys are still read through every node. As soon as any answer differs from its copies, all keys
+// are read through every node. Before the late reads, the copies are read again.
+//
+// A key that agrees only after its time to settle makes the run unknown, or invalid if the key was
+// still stale in the last round of reads.
+//
+// If a node with damaged files stays down, the store need not become quiescent or list its keys,
+// and the other nodes have to serve only if the store claims availability.
+//
+// Nothing is repaired before it has been read. The last membership change stays during the final
+// reads. Before the store's repair command runs, a part of the keys is read, and the others are
+// left to the command.
 package final

@@ -13,4 +13,20 @@
 //
 // [Serve] runs in a container that may mount, can open no device but loop devices, and has an empty
 // volume at /disk. It needs the programs mkfs.ext4 and mount to make the disk, and none afterwards.
+//
+// # What survives
+//
+// The file system is in a sparse file on the Docker Engine's disk, and starts with the files that
+// the image has in the data directory. Writes beyond 64 GiB fail with ENOSPC. Synced data is always
+// kept. Without a sync:
+//
+//   - An overwritten file has its old contents. With torn writes, each sector is old or new.
+//   - An append is gone. With torn writes, it is cut short, or some of its sectors are zeros.
+//   - A new file is gone or empty. With torn writes, it may also be cut short, or partly zeros.
+//   - A renamed file has its old name. With torn writes, it has either name.
+//
+// Before a node loses power, the run examines the files that it has written under load. The run is
+// unknown if a file outside of the data directory has keys of the load and is not named like a log
+// or a backup, or if no file in the data directory looks more like records than those outside it.
+// The verdict mentions writes with O_DIRECT or sync_file_range if they are noticed.
 package powerloss

@@ -13,4 +13,12 @@
 // input ends, and after [BreakpointTimeout] in any case.
 //
 // Serve needs Linux 5.3, CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users.
+//
+// A container's first process and all its descendants are traced, but processes started with
+// "docker exec" are not. A starting node cannot be stopped at a crash point while its clock is
+// skewed.
+//
+// Slow and failing disks affect all processes of a node. Plain "read" and "write" calls are
+// affected only if they use a data file. Syncs, and calls with a file offset such as "pwrite", are
+// affected whichever file they use.
 package tracer

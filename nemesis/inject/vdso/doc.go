@@ -18,4 +18,8 @@
 //
 // Serve needs CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users. A new server can
 // undo the patches of a killed one, because it reads the original bytes from its own vDSO.
+//
+// File timestamps and CLOCK_TAI keep the true time. When the fault ends, the clock jumps back to
+// the true time. A "timerfd" or POSIX timer that is set to an absolute wall-clock time fires late
+// or early by the amount of the skew. An attached container must have its own PID namespace.
 package vdso
