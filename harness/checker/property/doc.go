@@ -36,7 +36,7 @@
 //
 // # Exemptions
 //
-// A correct store can cause the following results, so they are not violations.
+// The checkers allow for what a correct store can cause in the following cases.
 //
 // Without repair, a write may have missed a replica if it was made during a fault, up to 2 s before
 // it, or before the store had recovered from it. A later kill, disk fault, membership change, hook
@@ -52,7 +52,7 @@
 // Under "lww", any write of a key with a TTL may win, but a run fails if many values vanish early.
 // Several values that vanish only across a kill or the loss of a disk are reported as "lost-write".
 // A fault script may set clocks. If only a script can explain a value that vanished or outlived its
-// TTL, the run is "UNKNOWN". Under a model that allows stale reads, one early miss proves nothing.
+// TTL, the run is unknown. Under a model that allows stale reads, one early miss proves nothing.
 //
 // For the claim "merges-fields", a fault script counts as a partition. If the script leaves
 // replication working, the claim holds but proves nothing. Without "merges-fields", and under a

@@ -18,4 +18,17 @@
 // depends on or names as "HOST:PORT". Services have the same role if their names differ only in a
 // final number or letter, such as "volume1" and "volume2", or "db-a" and "db-b". The rules for
 // ports and directories then apply to each role.
+//
+// Without flags, the nodes are the largest group of containers that run the same image and listen
+// on a port. The client port is a built-in store's usual port, or else the only port that the nodes
+// publish, expose or listen on. The data directory is the only mount to which a node writes as it
+// starts, or else the only one that looks like a data directory. If a flag names those of the first
+// node, each other node gets the entry at the same position in its "ports" or "volumes".
+//
+// In the copy, services that share a volume also share its replacement, except for the data
+// directory. Bind mounts, configs and secrets keep their file permissions, and belong to the
+// container's user if that is not root. A health check controls "depends_on", and tells when a
+// restarted node is ready, unless --ready is given or the image lacks its program. The fields
+// read_only, tty, logging, labels, mac_address, stop_grace_period, blkio_config and storage_opt are
+// ignored.
 package compose

@@ -16,4 +16,9 @@
 // for faults that destroy data. omissions.go lists what they leave out, and variants.go has
 // alternatives. Each step can be printed as Go (source.go) and be run without a compiler (play.go),
 // to measure how often the scenario fails.
+//
+// If a trial run passes, another example of the anomaly is tried within --budget. If the store does
+// not carry out a step, the command names that step, and the run does not count as failed. Failures
+// that depend on other requests than a script can send, and crashes that no disk fault has caused,
+// need "cartwheel regress".
 package export

@@ -36,4 +36,28 @@
 //     of NodesAt or Attach.
 //   - With t.Parallel, a scenario fails if another one is running, because a script replaces the
 //     default Gomega of its process.
+//
+// # Details of calls and verdicts
+//
+// Scenarios have neither TTLs nor listings on the reference store. That store may refuse a value of
+// more than 1 MiB, and further writes to a key after 100 writes or 16 MiB. Such a refusal violates
+// nothing.
+//
+// The store gets each value with a number, such as "milk-1", and equal values count once in a read.
+// If a delete needs a context, the client reads the key first. A restart does not wait for nodes
+// that another fault still kills, pauses or gives a failing disk.
+//
+// Several nodes can join, leave or be replaced in a row: each change waits until the previous one
+// has settled. If you undo such changes, do so in reverse order. A change that the script does not
+// undo stays until the keys have been checked.
+//
+// A run is also invalid if a goroutine of the script calls Fail or t.Error. It is unknown if the
+// script names an unknown node, expects an answer from a node that it has isolated, or blocks for
+// an hour or for a minute longer than its Time, and if a matcher returns an error, as Succeed does
+// for the values of Get. On the reference store, each get must show the writes whose quorums
+// overlap its own, as with Quorum: "strict" and R + W > N.
+//
+// In the settings, "Nemesis" only prepares the cluster, and the script must inject each kind and
+// each fault script that it names. It is needed for a power loss of the reference store in
+// containers. A label filter only chooses specs.
 package scenario
