@@ -38,6 +38,7 @@ type faultWindow struct {
 type analysis struct {
 	res     harness.Result
 	history *batch.History
+	link    string // the run's page, if the lane diagrams are drawn for another page
 	// Statistics and plots cover all requests.
 	requests     batch.Requests
 	requestCount int

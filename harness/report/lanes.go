@@ -242,7 +242,7 @@ func (l *laneDiagram) drawFaultBands() {
 		y := 14 + 19*float64(l.rows[i])
 		tip := fmt.Sprintf("%s %s, %s, %s",
 			w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
-		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
+		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, l.a.link+"#fault-"+w.Fault.ID)
 		l.d.rect(left, y+4, right-left, 3, 1.5, `class="cap"`)
 		if coversAllNodes(w.Fault) {
 			l.d.rect(left, y+7, right-left, bottom-y-7, 0, `class="fill"`)
@@ -321,7 +321,7 @@ func (l *laneDiagram) drawCall(c call) {
 	}
 
 	l.drawReplies(c, x2, y, strings.Contains(class, "lost"))
-	l.d.openGroup(class, callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
+	l.d.openGroup(class, callTooltip(c), fmt.Sprintf("%s#op-%d", l.a.link, c.inv.Index))
 	l.d.rect(x1, y-7, x2-x1, 14, 4, `class="bar"`)
 	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, story.Title(*c.inv))
 	if (c.inv.F == harness.Get || len(c.done.Result) > 0) && c.outcome() == harness.OK {
@@ -401,7 +401,7 @@ func (l *laneDiagram) drawFinalReads() {
 			continue
 		}
 		drawn[c.inv.Node] = true
-		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
+		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("%s#op-%d", l.a.link, c.inv.Index))
 		l.d.rect(x, l.nodeY(i)-11, laneFinalReadsWidth-16, 22, 4, `class="bar"`)
 		l.d.text(x+8, l.nodeY(i)+4, `class="small"`,
 			plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, evidence.FormatResponse(*c.done)), laneFinalRunes))

@@ -34,8 +34,8 @@ type runPage struct {
 	Verdict    string // display name of the verdict
 	Class      string // CSS class of the page and its verdict, see [verdictClass]
 	Headline   string
-	Proof      *proofView // nil unless the run has a violation
-	Reasons    []string   // the reasons after the headline
+	Proof      *Proof   // nil unless the run has a violation
+	Reasons    []string // the reasons after the headline
 	Warnings   []warningView
 	Logs       bool         // the folder has a page of the logs
 	Data       []namedValue // archives of the nodes' data, with their sizes
@@ -94,7 +94,7 @@ func (v findingView) IsCollapsible() bool { return v.Verdict == harness.Valid &&
 type namedValue struct{ Name, Value string }
 
 type anomalyView struct {
-	harness.Anomaly
+	evidenceView
 	Number   int
 	IsFirst  bool          // the page begins with its table and its sentences
 	Proof    []int         // invocation indices of its operations
@@ -171,7 +171,7 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 
 	p.Pictures = checkerPictures(res)
 	p.Faults, p.Steps = a.faultRows(), a.stepViews()
-	p.Proof = a.newProofView()
+	p.Proof = a.newProof(firstViolation(res))
 	if p.Steps != nil && p.Proof == nil { // a violation has pictures of its own
 		p.StepsGraph = a.drawSiblings()
 	}
@@ -312,6 +312,7 @@ func (a *analysis) findingViews() []findingView {
 			for i, an := range g.examples {
 				av := anomalyView{
 					Anomaly: *an,
+					HasPage: true,
 					Number:  i + 1,
 					Proof:   a.evidenceInvocations(*an),
 					Lanes:   a.drawLaneDiagram(*an),

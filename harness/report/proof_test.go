@@ -2,14 +2,19 @@ package report
 
 import (
 	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/verdict/evidence"
 )
 
 func TestFailingPageBeginsWithItsProof(t *testing.T) {
@@ -36,6 +41,30 @@ func TestFailingPageBeginsWithItsProof(t *testing.T) {
 	}
 	if !strings.Contains(body, `<i class="mark lost">`) || !strings.Contains(body, "stroke:var(--lost)") {
 		t.Error("the timeline does not mark the lost write")
+	}
+}
+
+func TestLoadProofLinksItsTableAndLanesToTheRunsPage(t *testing.T) {
+	f, base := newFixture(), t.TempDir()
+	res, dir := f.result(), filepath.Join(base, "run")
+	evidence.AddTables(res, f.lines)
+	data, err := json.Marshal(res)
+	err = errors.Join(err, saveHistory(dir, f.lines), os.WriteFile(filepath.Join(dir, "verdict.json"), data, 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	isLost := func(a harness.Anomaly) bool { return a.Kind == "lost-write" }
+	files := fstest.MapFS{"other.html": {Data: []byte(`{{template "violation" .}}`)}}
+	page, err := RenderPage(files, "other.html", LoadProof(base, "run", isLost))
+	table, lanes, _ := strings.Cut(string(page), `<svg class="lanes"`)
+	const link = `href="./run/index.html#op-`
+	if err != nil || !strings.Contains(table, link) || !strings.Contains(lanes, link) ||
+		strings.Contains(string(page), `href="#`) {
+		t.Errorf("got %v and %s, want a table and lanes whose links all lead to the run", err, page)
+	}
+	if got := LoadProof(base, "removed", isLost); got != nil {
+		t.Errorf("got %+v for a run without a folder, want nil", got)
 	}
 }
 

@@ -256,7 +256,7 @@ func (c *baselineComparison) groupFor(s *suspect) result.Group {
 		g.Comparison = result.Comparison{}
 	}
 	if example := c.bestTest(s).example; example != nil && result.IsMoreUrgent(g.Comparison.Answer, result.Undecided) {
-		g.First, g.Problem = example.First, example.Problem
+		g.First, g.Problem, g.Violation = example.First, example.Problem, example.Violation
 		g.Caveat, g.MayHaveOtherCause = example.Caveat, example.MayHaveOtherCause
 		if s.answer() == result.Regression {
 			g.Comparison.Harm = example.Harm

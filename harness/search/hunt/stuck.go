@@ -103,6 +103,7 @@ func (p *planner) decideStuckChange(e *logEntry, control *attempt) {
 	named := p.newTriage().Classify([]failure.Instance{s.asLivenessAnomaly()})[0]
 	g := result.GroupOf(named, example)
 	g.Problem = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
+	g.Violation = nil // the page shows that sentence
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."
 	if len(s.Others) > 0 {
 		g.Caveat += " The run also had these faults: " + strings.Join(s.Others, ", ") + "."

@@ -5,6 +5,8 @@ package page
 import (
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"cartwheel/harness"
 	"cartwheel/harness/dev/browsertest"
 	"cartwheel/harness/search/hunt/result"
@@ -21,4 +23,17 @@ func TestPageInABrowser_Slow(t *testing.T) {
 		t.Fatal(err)
 	}
 	browsertest.Open(browsertest.Start(t), t, browsertest.ServeFiles(t, dir)+"/"+PageFile).ExpectHostileText()
+}
+
+func TestEvidenceFitsAPhone_Slow(t *testing.T) {
+	dir := t.TempDir()
+	r, _ := huntWithLostWrite(dir, browsertest.HostileText)
+	if err := WritePage(dir, r); err != nil {
+		t.Fatal(err)
+	}
+
+	tab := browsertest.Open(browsertest.Start(t), t, browsertest.ServeFiles(t, dir)+"/"+PageFile)
+	tab.Do(chromedp.EmulateViewport(400, 900))
+	tab.ExpectHostileText()
+	tab.Expect(`all(".evidence td").some(e => e.getBoundingClientRect().right > 400)`, "false")
 }

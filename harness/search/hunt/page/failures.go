@@ -56,6 +56,7 @@ type namedFailure struct {
 	Relation string         // in Related: why the name belongs there
 
 	group result.Group
+	dir   string // the hunt's folder
 }
 
 // FailsHunt reports whether the failure makes the hunt invalid.
@@ -63,6 +64,29 @@ func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 
 // needsAction reports whether the failure keeps the hunt from passing.
 func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
+
+// Proof returns the example as the page of its run shows it, or nil if the failure needs none.
+func (f namedFailure) Proof() *report.Proof {
+	if f.Example == nil {
+		return nil
+	}
+
+	isExample := func(a harness.Anomaly) bool { return result.DescribeAnomaly(a) == f.group.Problem }
+	if f.Run != "" {
+		if proof := report.LoadProof(f.dir, f.Run, isExample); proof != nil {
+			return proof
+		}
+	}
+	return report.NewProof(*cmp.Or(f.group.Violation, &harness.Anomaly{Story: f.statement()}))
+}
+
+// ProofOf returns the example of a simulated group, whose run is not kept. It may be nil.
+func (huntPage) ProofOf(g result.Group) *report.Proof {
+	if g.Violation == nil {
+		return nil
+	}
+	return report.NewProof(*g.Violation)
+}
 
 // statement returns the first line of the example, if there is one.
 func (f namedFailure) statement() []string { return f.Example[:min(1, len(f.Example))] }
@@ -146,6 +170,7 @@ func (p huntPage) newNamedFailure(g result.Group) namedFailure {
 		Frequency: p.describeFrequency(g, before),
 		Notes:     p.failureNotes(g),
 		group:     g,
+		dir:       p.Folder,
 	}
 
 	for _, s := range g.Shapes() {

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/search/hunt/result"
+	"cartwheel/harness/verdict/failure"
 )
 
 func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
@@ -43,6 +45,54 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 			t.Errorf("the page or this text lacks %q:\n%s", want, Text(r))
 		}
 	}
+}
+
+// huntWithLostWrite returns a hunt with one failure, whose run has no folder.
+func huntWithLostWrite(dir, value string) (result.Result, harness.Anomaly) {
+	lost := harness.Anomaly{
+		Kind: "lost-write", Key: "k1", Story: []string{"A write was lost.", "No node has it."},
+		Table: &harness.EvidenceTable{Rows: []harness.EvidenceRow{
+			{Op: 4711, Process: "2", Nodes: "n1", What: "put " + value, Result: "ok"},
+			{Op: 4799, Nodes: "n1 n2 n3", What: "final read", Result: "nothing"},
+		}},
+	}
+	g := result.GroupOf(failure.Failure{Name: "lost-write under power", Anomaly: lost}, result.Example{Run: "runs/1"})
+	g.Count = 1
+	return result.Result{
+		Plan: result.Plan{Target: "db"}, Verdict: harness.Invalid, Tally: result.Tally{Seeds: 1, Failures: 1},
+		Groups: []result.Group{g}, Folder: dir,
+	}, lost
+}
+
+func TestHuntPageShowsTheEvidenceAsATable(t *testing.T) {
+	dir := t.TempDir()
+	r, lost := huntWithLostWrite(dir, "eggs")
+	expectPage := func(what string, wants ...string) {
+		t.Helper()
+		err := WritePage(dir, r)
+		page, _ := os.ReadFile(filepath.Join(dir, PageFile))
+		for _, want := range append(wants, "A write was lost.") {
+			if err != nil || !strings.Contains(string(page), want) || strings.Contains(string(page), "<pre>") {
+				t.Errorf("%s: got %v, want %q and no terminal text in\n%s", what, err, want, page)
+			}
+		}
+	}
+	expectPage("without the run's folder", "<td>put eggs</td>", "<a>#4711</a>", "No node has it.")
+
+	stored := r.Groups[0].Violation
+	r.Groups[0].Violation = nil
+	expectPage("of an earlier release, without the folder")
+
+	data, err := json.Marshal(harness.Result{Findings: []harness.Finding{{Anomalies: []harness.Anomaly{{}, lost}}}})
+	run := filepath.Join(dir, "runs", "1")
+	err = errors.Join(err, os.MkdirAll(run, 0o755), os.WriteFile(filepath.Join(run, "verdict.json"), data, 0o644))
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectPage("with the folder", "<td>put eggs</td>", `href="./runs/1/index.html#op-4711"`)
+
+	r.Plan.Target, r.Groups = "", []result.Group{{End: "invalid", Count: 1, Violation: stored}}
+	expectPage("in simulation", "<td>put eggs</td>")
 }
 
 func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {

@@ -98,7 +98,7 @@ func (p *Part) applyComparisons(compared []Group) {
 func (g *Group) copyComparison(from Group) {
 	g.Comparison = from.Comparison
 	if from.First.Run != "" {
-		g.First, g.Problem, g.Caveat = from.First, from.Problem, from.Caveat
+		g.First, g.Problem, g.Violation, g.Caveat = from.First, from.Problem, from.Violation, from.Caveat
 		g.MayHaveOtherCause = g.MayHaveOtherCause && from.MayHaveOtherCause
 	}
 }

@@ -17,7 +17,8 @@ func GroupOf(f failure.Failure, first Example) Group {
 		End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
 		Name:              f.Name,
 		First:             first,
-		Problem:           strings.Join(evidence.Explain(f.Anomaly), "\n"),
+		Problem:           DescribeAnomaly(f.Anomaly),
+		Violation:         abridgeAnomaly(f.Anomaly),
 		Caveat:            f.Caveat(),
 		MayHaveOtherCause: f.Unsure,
 		SameCauseAs:       f.ConsequenceOf,
@@ -39,6 +40,28 @@ func GroupOf(f failure.Failure, first Example) Group {
 	}
 	g.Workloads = failure.Union(g.Workloads)
 	return g
+}
+
+// DescribeAnomaly returns the Problem of a group whose example is the anomaly.
+func DescribeAnomaly(a harness.Anomaly) string {
+	return truncateUTF8(strings.Join(evidence.Explain(a), "\n"), descriptionBytesMax)
+}
+
+// abridgeAnomaly returns the sentences and the table of an anomaly, within the limits of a part.
+func abridgeAnomaly(a harness.Anomaly) *harness.Anomaly {
+	short := &harness.Anomaly{Kind: a.Kind, Key: truncateUTF8(a.Key, cellBytesMax), Site: a.Site}
+	if len(a.Story) > 0 {
+		short.Story = strings.Split(truncateUTF8(strings.Join(a.Story, "\n"), descriptionBytesMax), "\n")
+	}
+	if a.Table != nil {
+		short.Table = new(*a.Table)
+		short.Table.Rows = slices.Clone(a.Table.Rows)
+		for i := range short.Table.Rows {
+			r := &short.Table.Rows[i]
+			r.What, r.Result = truncateUTF8(r.What, cellBytesMax), truncateUTF8(r.Result, cellBytesMax)
+		}
+	}
+	return short
 }
 
 // IsConsequenceOf reports whether another failure explains the group's failure. One run with both

@@ -18,6 +18,7 @@ import (
 const (
 	groupsMax           = 50   // groups per Kind.End; one extra group collects all further kinds
 	descriptionBytesMax = 4000 // bytes kept of the description of a group's first failure
+	cellBytesMax        = 400  // bytes kept of a cell in the table of that failure
 	groupKeyBytesMax    = 160  // bytes of a message that are used to distinguish groups
 )
 
@@ -60,6 +61,8 @@ type Group struct {
 	First   Example  `json:"first"`
 	Problem string   `json:"says"`              // the problem of the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
+	// The first seed's example, for the page. Earlier releases stored none.
+	Violation *harness.Anomaly `json:"violation,omitempty"`
 	// On real nodes: the time that the part had used when the group's first seed was counted.
 	After time.Duration `json:"after,omitempty"`
 	// A kind of fault that the name does not mention may be the cause.
@@ -212,6 +215,7 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := mergeIntoGroups(&p.Groups, Group{
 		Kind: classifyOutcome(o), Count: 1, First: seed, Problem: truncateUTF8(remark, descriptionBytesMax),
+		Violation: f.Violation,
 	})
 	if g.Count == 1 && p.Plan.Target != "" {
 		g.After = after

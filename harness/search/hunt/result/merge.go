@@ -34,7 +34,8 @@ type Result struct {
 	// one is that no fault had an effect.
 	BaselineProblem string
 	NoFaultVerified bool
-	// For the commands in reports: the hunt's folder, and how this program is called. Optional.
+	// The hunt's folder, and how this program is called. Reports need them for their commands, and
+	// the page reads the failed runs. Optional.
 	Folder, Program string
 	BaselineMissed  []string // see [Entry]
 }

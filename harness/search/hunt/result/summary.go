@@ -28,6 +28,8 @@ type RunSummary struct {
 	Checker string `json:"checker,omitempty"` // the first checker that reported an anomaly
 	Anomaly string `json:"anomaly,omitempty"` // the kind of that checker's first anomaly
 	Site    string `json:"site,omitempty"`    // of that anomaly, see [harness.Anomaly]
+	// In a simulation: that anomaly's sentences and table.
+	Violation *harness.Anomaly `json:"violation,omitempty"`
 
 	// The other fields are for a run on real nodes, see [SummarizeRealRun].
 	Repeat     string   `json:"repeat,omitempty"`
@@ -95,6 +97,7 @@ func Summarize(res harness.Result, lines int) RunSummary {
 		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
 			s.Checker, s.Anomaly, s.Site = label.OwnChecker(c), c.Anomalies[0].Kind, c.Anomalies[0].Site
 			// A search writes no report, so quote the anomaly here.
+			s.Violation = abridgeAnomaly(c.Anomalies[0])
 			if story := c.Anomalies[0].Story; len(story) > 0 {
 				s.Reasons = append(slices.Clone(s.Reasons), "for example: "+story[0])
 			}

@@ -72,6 +72,7 @@ const ShortFaultTime = time.Second
 // SummarizeRealRun summarizes a run on real nodes, including its workload and its verified faults.
 func SummarizeRealRun(res harness.Result) RunSummary {
 	f := Summarize(res, 0)
+	f.Violation = nil // each failure has its own
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
 	f.Logged = res.Logged
 	f.Claims = res.Claims
