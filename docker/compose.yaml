@@ -1,4 +1,4 @@
-# Five pods for manual use, like those of the harness: a host container that owns the network,
+# Five nodes for manual use, like those of the harness: a host container that owns the network,
 # and a store container that joins it. "make up" builds the images and starts it,
 # "make down" removes it with its data. See README.md in this folder.
 x-host: &host

@@ -103,7 +103,7 @@ var diskFaults = Kind{
 	Simulated:      "a simulated disk",
 	Verification:   "the number of calls that were hit",
 	IsSupportedBy:  hasCapability[harness.DiskFaulter],
-	capability:     "disturb disks",
+	capability:     "inject disk faults",
 	whyUnsupported: "disk faults need nodes in Docker, or the reference store",
 }
 
@@ -197,7 +197,7 @@ func (d *Disk) Inject(
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || len(f.Nodes) == 0 || f.Disk == nil {
 		e.addProblem(
-			"the cluster cannot disturb disks, or the fault names no node, or no disk fault",
+			"the cluster cannot inject disk faults, or the fault names no node, or no disk fault",
 		)
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
@@ -229,8 +229,8 @@ func (d *Disk) Inject(
 			reg.tolerateExit(n, f.ID, k)
 		}
 		if err := cl.InjectDiskFault(ctx, n, *f.Disk); err != nil {
-			e.addProblem("the disk of %s was not disturbed: %v", n, err)
-			errs = append(errs, fmt.Errorf("disturb %s: %w", n, err))
+			e.addProblem("the disk fault of %s was not injected: %v", n, err)
+			errs = append(errs, fmt.Errorf("inject %s: %w", n, err))
 		}
 	}
 
@@ -254,7 +254,7 @@ func (d *Disk) Heal(
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || f.Disk == nil {
 		return fmt.Errorf(
-			"heal %s: the cluster cannot disturb disks, or there is no disk fault",
+			"heal %s: the cluster cannot inject disk faults, or there is no disk fault",
 			f.ID,
 		)
 	}

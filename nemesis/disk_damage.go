@@ -156,7 +156,7 @@ func diskAndKiller(c harness.Cluster) (harness.DiskFaulter, harness.Killer, erro
 	cl, ok := c.(harness.DiskFaulter)
 	k, able := c.(harness.Killer)
 	if !ok || !able {
-		return nil, nil, errors.New("the cluster cannot disturb disks of dead nodes")
+		return nil, nil, errors.New("the cluster cannot inject disk faults on dead nodes")
 	}
 	return cl, k, nil
 }

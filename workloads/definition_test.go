@@ -207,7 +207,7 @@ func TestDefinitionIsRefusedUnlessItFitsTheStore(t *testing.T) {
 		"queue needs clients that do drain": {
 			Model: harness.EventuallyOne, Abilities: harness.Abilities{Can: []string{"enqueue"}},
 		},
-		"queue cannot check read-your-writes, which the model session includes": {
+		"queue cannot check read-your-writes, which the consistency model session includes": {
 			Model: harness.SessionOrder, Abilities: harness.Abilities{Can: functions},
 		},
 	} {

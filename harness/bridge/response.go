@@ -108,7 +108,7 @@ func (c clientResponse) validate() error {
 	case !slices.Contains([]harness.Kind{harness.OK, harness.Fail, harness.Info}, c.kind):
 		return &formatError{
 			problem: fmt.Sprintf("has the unknown kind %s", quoteOutput(string(c.kind))),
-			remedy:  "ok: it took effect; fail: it certainly had none; info: the outcome is unknown",
+			remedy:  "ok: it took effect; fail: it certainly had none; info: it is indeterminate",
 		}
 	case c.kind == harness.OK && c.error != "":
 		return &formatError{

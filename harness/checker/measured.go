@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness/history/batch"
 )
 
-// Measured runs a checker for a property, named by what, that the store does not guarantee. Its
+// Measured runs a checker for something, named by what, that the store does not claim. Its
 // anomalies are reported, but the finding is always valid.
 func Measured(what string, c harness.Checker) harness.Checker { return measureOnlyChecker{c, what} }
 
@@ -22,14 +22,14 @@ func (m measureOnlyChecker) Check(ctx context.Context, h []harness.Op) harness.F
 
 func (m measureOnlyChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	f := batch.Check(ctx, m.Checker, h)
-	prefix := m.what + " is not guaranteed, but was satisfied: "
+	prefix := m.what + " is not claimed, but was satisfied: "
 	switch f.Verdict {
 	case harness.Invalid:
 		f.Unsatisfied = true
-		prefix = m.what + " is not guaranteed, and was not satisfied: "
+		prefix = m.what + " is not claimed, and was not satisfied: "
 	case harness.Unknown:
 		f.Unchecked = true
-		prefix = m.what + " is not guaranteed, and could not be checked: "
+		prefix = m.what + " is not claimed, and could not be checked: "
 	}
 
 	f.Claims, f.Informational = []harness.ClaimResult{}, true

@@ -65,7 +65,7 @@ var guaranteeTable = []guarantee{
 		kinds:    []string{finalstate.DivergentKind, finalstate.MissingReplicaKind, finalstate.StaleReplicaKind},
 		modes:    allModes,
 		note: "without anti-entropy, a write may stay on only some replicas if its coordinator " +
-			"was killed, or if its outcome is unknown and nodes or disks failed",
+			"was killed, or if it is indeterminate and nodes or disks failed",
 	},
 	{
 		property: "no lost writes: at the end, every acknowledged write is present or superseded",
@@ -244,12 +244,12 @@ var guaranteeTable = []guarantee{
 		property: "a register is 2-atomic: a read shows the newest value or the one before",
 		checker:  "staleness",
 		kinds:    []string{register.NotTwoAtomic}, modes: strictModes,
-		note: "with one writer per key, which abandons the key after a put of unknown outcome",
+		note: "with one writer per key, which abandons the key after an indeterminate put",
 	},
 	{
 		property: "a register is linearizable", checker: "linearizable",
 		kinds: []string{register.NotLinearizable, register.SiblingsInRegister}, modes: writeBackOnly,
-		note: "with one writer per key, which abandons the key after a put of unknown outcome",
+		note: "with one writer per key, which abandons the key after an indeterminate put",
 	},
 	{
 		property: "a sloppy read returns the writes that the same nodes acknowledged a second earlier",

@@ -43,6 +43,6 @@ func (p *Processes) Notes() []string {
 	if p.times == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%d times a process continued after an operation of unknown outcome: "+
+	return []string{fmt.Sprintf("%d times a process continued after an indeterminate operation: "+
 		"from there on it has a new number", p.times)}
 }

@@ -90,7 +90,7 @@ func (Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]str
 	}
 
 	p.Require(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
-		"it guarantees, see docs/store/GUARANTEES.md", harness.ReferenceStoreName)
+		"it claims, see docs/store/GUARANTEES.md", harness.ReferenceStoreName)
 	p.Require(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
 		"--atomic-conditions, --availability and --durable-replicas are for third-party stores")
 	p.Require(t.Zones == "", "--zones is for third-party stores")

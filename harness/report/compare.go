@@ -34,7 +34,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	p := res.Plan
 	var faults []string
 	for _, f := range p.Schedule {
-		faults = append(faults, faultTitle(f))
+		faults = append(faults, story.Fault(f))
 	}
 	for _, s := range [][2]string{
 		{"suite", p.Suite},

@@ -218,7 +218,7 @@ func (p *copiesPicture) drawFaults(windows []faultWindow) {
 	p.top = 4 + 19*float64(len(drawn))
 	for i, w := range drawn {
 		left, right, y := p.timeX(w.Start)-3, p.timeX(w.Stop)+3, 14+19*float64(i)
-		name := w.Fault.ID + " " + faultTitle(w.Fault) + " " + nodeList(w.Fault.Nodes)
+		name := w.Fault.ID + " " + story.Fault(w.Fault) + " " + nodeList(w.Fault.Nodes)
 		p.d.openGroup("band "+faultColorRole(w.Fault).name, name+", "+formatSpan(w.Start, w.Stop), "#fault-"+w.Fault.ID)
 		p.d.rect(left, y+3, right-left, 3, 1.5, `class="cap"`)
 		for j, n := range p.nodes {

@@ -97,13 +97,17 @@ func GroupDigits(n int) string {
 // DescribeFault describes a fault and its targets: "partition halves, n1 n2 ⇹ n3 n4 n5".
 func DescribeFault(f harness.Fault) string {
 	if whom := faultTarget(f); whom != "" {
-		return faultTitle(f) + ", " + whom
+		return story.Fault(f) + ", " + whom
 	}
-	return faultTitle(f)
+	return story.Fault(f)
 }
 
-func faultTitle(f harness.Fault) string {
-	return strings.TrimSpace(f.Kind + " " + f.Name)
+// outcomeName returns the word for an operation's outcome. Only histories call one "info".
+func outcomeName(kind harness.Kind) string {
+	if kind == harness.Info {
+		return "indeterminate"
+	}
+	return string(kind)
 }
 
 // injectedAndPlannedFaults lists the faults that were injected and, after them, those that were

@@ -76,11 +76,14 @@ func (i Issue) writeSetup(b *strings.Builder) {
 		switch {
 		case f.Verdict != harness.Invalid:
 		case f.Checker == crash.Name: // it is no part of a consistency model
-			besides = label.CheckerGuarantee(f)
+			besides = label.CheckerClaim(f)
 		case len(f.Properties) == 0:
-			violated = append(violated, label.CheckerGuarantee(f))
+			violated = append(violated, label.CheckerClaim(f))
 		default:
-			violated = append(violated, f.Properties...)
+			for _, name := range f.Properties {
+				c := harness.ClaimResult{Name: name, Checker: f.Checker, Workload: f.Workload}
+				violated = append(violated, label.ClaimName(c))
+			}
 		}
 	}
 
@@ -96,7 +99,7 @@ func (i Issue) writeSetup(b *strings.Builder) {
 		guarantee += "; " + besides
 	}
 
-	item("Guarantee violated", i.escapeInline(guarantee))
+	item("Claim violated", i.escapeInline(guarantee))
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
 		settings = append(settings, name+"="+p.Terms.Settings[name])
@@ -111,8 +114,8 @@ func (i Issue) writeSetup(b *strings.Builder) {
 	}
 
 	item("Cluster", i.escapeInline(FormatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.Backend)+")"))
-	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d have an "+
-		"unknown outcome", i.escapeInline(p.Workload), FormatCount(p.Concurrency, "client", "clients"), p.Time,
+	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d are "+
+		"indeterminate", i.escapeInline(p.Workload), FormatCount(p.Concurrency, "client", "clients"), p.Time,
 		s.OK, s.Fail, s.Info))
 	item("Reported with", i.escapeInline(i.Program))
 }
@@ -131,7 +134,7 @@ func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
 	i.writeCodeBlock(b, "text", strings.Join(evidence.Explain(an), "\n"))
 	if an.Table != nil {
 		b.WriteString("\nTimes count from the start of the load. A request that failed had no effect, and one " +
-			"whose result is unknown may have had one.\n")
+			"that is indeterminate may have had one.\n")
 	}
 }
 

@@ -112,7 +112,7 @@ func (l *lamportDiagram) drawFaults() {
 			bottom = l.bottom
 		}
 
-		name := w.Fault.ID + " " + faultTitle(w.Fault)
+		name := w.Fault.ID + " " + story.Fault(w.Fault)
 		tip := fmt.Sprintf("%s, %s, %s", name, faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
 		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		if coversAllNodes(w.Fault) {
@@ -185,7 +185,7 @@ func (l *lamportDiagram) drawOpText(c call) {
 	l.d.openGroup("optext"+l.opClass(c), callTooltip(c), l.href(c))
 	l.d.text(x, l.timeY(c.inv.Time)+10,
 		`class="small end halo bold"`, plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, story.Title(*c.inv)), room))
-	result := string(c.outcome())
+	result := outcomeName(c.outcome())
 	if c.inv.F == harness.Get && c.outcome() == harness.OK {
 		result = "→ " + evidence.FormatSiblings(c.done.Siblings)
 	}

@@ -241,7 +241,7 @@ func (l *laneDiagram) drawFaultBands() {
 		left, right := l.timeX(w.Start), l.timeX(w.Stop)
 		y := 14 + 19*float64(l.rows[i])
 		tip := fmt.Sprintf("%s %s, %s, %s",
-			w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
+			w.Fault.ID, story.Fault(w.Fault), faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
 		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, l.a.link+"#fault-"+w.Fault.ID)
 		l.d.rect(left, y+4, right-left, 3, 1.5, `class="cap"`)
 		if coversAllNodes(w.Fault) {
@@ -254,7 +254,7 @@ func (l *laneDiagram) drawFaultBands() {
 			}
 		}
 
-		name := w.Fault.ID + " " + faultTitle(w.Fault)
+		name := w.Fault.ID + " " + story.Fault(w.Fault)
 		if len(w.Fault.Nodes) > 0 {
 			name += " " + nodeList(w.Fault.Nodes)
 		}
@@ -328,7 +328,7 @@ func (l *laneDiagram) drawCall(c call) {
 		label += " → " + evidence.FormatResponse(*c.done)
 	}
 	if c.outcome() != harness.OK {
-		label += " (" + string(c.outcome()) + ")"
+		label += " (" + outcomeName(c.outcome()) + ")"
 	}
 
 	l.d.text(x1, y-11, `class="small"`, plaintext.Truncate(label, l.labelRoom(c)))
@@ -425,7 +425,8 @@ func (l *laneDiagram) drawTicks() {
 
 func callTooltip(c call) string {
 	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, story.Title(*c.inv),
-		evidence.KeysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), story.Duration(c.latency()))
+		evidence.KeysLabel(*c.inv), c.inv.Node, c.inv.Process, outcomeName(c.outcome()),
+		story.Duration(c.latency()))
 	if c.outcome() == harness.OK && len(c.done.Siblings)+len(c.done.Result) > 0 {
 		s += ", saw " + evidence.FormatResponse(*c.done)
 	}

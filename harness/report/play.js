@@ -79,7 +79,7 @@
       if (state) make(stage, "text", { x: p.x, y: p.y + 14, class: "mid state" }, state);
     });
     now.textContent = (time / 1000).toFixed(1) + " s: " + (faults.map((f) => f.text).join("; ") || "no fault") +
-      ". In the last second " + second[0] + " requests were acknowledged, " + second[1] + " failed, " + second[2] + " are unknown.";
+      ". In the last second " + second[0] + " requests were acknowledged, " + second[1] + " failed, " + second[2] + " are indeterminate.";
     slider.value = time;
   }
 

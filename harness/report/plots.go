@@ -114,12 +114,12 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	s := unrenderedPlot{
 		title:   "Latency of every operation",
 		plot:    p,
-		caption: "Each mark is one operation, at the time of its invocation. The outcome of an “info” operation is unknown.",
+		caption: "Each mark is one operation, at the time of its invocation.",
 	}
 	marks := map[harness.Kind]string{harness.OK: "◆", harness.Info: "▲", harness.Fail: "✕"}
 	for _, kind := range outcomeKinds() {
 		p.Add(clouds[kind])
-		label := fmt.Sprintf("%s %s", kind, GroupDigits(clouds[kind].count))
+		label := fmt.Sprintf("%s %s", outcomeName(kind), GroupDigits(clouds[kind].count))
 		s.legend = append(s.legend, legendEntry{marks[kind], outcomeColorRole(kind).name, label})
 	}
 
@@ -169,7 +169,7 @@ func (a *analysis) throughputPlot() unrenderedPlot {
 			timeBuckets: b, values: rates[kind], end: a.loadBounds[1].Seconds(), color: outcomeColorRole(kind),
 			width: 1.8,
 		})
-		u.legend = append(u.legend, legendEntry{"━", outcomeColorRole(kind).name, string(kind)})
+		u.legend = append(u.legend, legendEntry{"━", outcomeColorRole(kind).name, outcomeName(kind)})
 	}
 	return u
 }

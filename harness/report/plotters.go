@@ -12,6 +12,7 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/internal/plaintext"
 )
 
@@ -89,7 +90,7 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 			YAlign: draw.YTop, Handler: p.TextHandler,
 		}
 		room := int((right - left) / 5.2)
-		name := plaintext.Truncate(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
+		name := plaintext.Truncate(w.Fault.ID+" "+story.Fault(w.Fault), max(room, len(w.Fault.ID)))
 		if row := b.rows[i]; left >= labelEnds[row] {
 			c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabelHeight*vg.Length(row)}, name)
 			labelEnds[row] = right

@@ -58,7 +58,7 @@ func (a *analysis) faultRows() []faultRow {
 	for _, w := range windows {
 		row := faultRow{
 			FaultRecord: w.FaultRecord,
-			Title:       faultTitle(w.Fault),
+			Title:       story.Fault(w.Fault),
 			Target:      faultTarget(w.Fault),
 			Planned:     formatSpan(w.Fault.Start, w.Fault.Stop),
 			Actual:      "never injected",

@@ -158,9 +158,9 @@ func newRunListPage(root string, results fs.FS, runs []runRow, only string) runL
 	l.Omitted = max(0, len(runs)-runsMax)
 	runs = runs[:len(runs)-l.Omitted]
 	sections := []runSection{
-		{Title: "Tests", Doc: "The store is expected to satisfy its guarantees."},
+		{Title: "Tests", Doc: "The store is expected to satisfy its claims."},
 		{
-			Title: "Controls",
+			Title: "Expected failures",
 			Doc:   "These runs are expected to fail. They show that the checkers detect violations.",
 		},
 	}

@@ -79,9 +79,9 @@ func TestListOfRunsNeedsNoServer(t *testing.T) {
 
 	rest := page
 	for _, want := range []string{
-		"<h2>Tests", `href="c/index.html"`, `olric 0.7<div class="soft">model eventual, quorum=2<`,
+		"<h2>Tests", `href="c/index.html"`, `olric 0.7<div class="soft">consistency model eventual, quorum=2<`,
 		`href="a/index.html"`,
-		"<h2>Controls", `href="b/index.html"`, "expected failure", `["latency","p99.9"]`,
+		"<h2>Expected failures", `href="b/index.html"`, "expected failure", `["latency","p99.9"]`,
 	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {

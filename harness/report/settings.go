@@ -20,7 +20,7 @@ func storeNameWithVersion(p harness.Plan) string {
 func storeOptions(p harness.Plan) string {
 	if t := p.Terms; p.ThirdParty() {
 		var s strings.Builder
-		s.WriteString("model " + string(t.Model))
+		s.WriteString("consistency model " + string(t.Model))
 		for _, name := range slices.Sorted(maps.Keys(t.Settings)) {
 			s.WriteString(", " + name + "=" + t.Settings[name])
 		}

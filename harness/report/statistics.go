@@ -117,7 +117,7 @@ func (a *analysis) availabilityRows() []availabilityRow {
 			continue
 		}
 		row := availabilityRow{
-			Name: w.Fault.ID, Title: faultTitle(w.Fault), Split: len(w.Fault.Nodes) > 0,
+			Name: w.Fault.ID, Title: story.Fault(w.Fault), Split: len(w.Fault.Nodes) > 0,
 			Window: formatSpan(w.Start, w.Stop), Recovery: a.formatRecoveryTime(w),
 		}
 		for r := range a.requests.Overlapping(w.Start, w.Stop).All() {

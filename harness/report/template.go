@@ -69,6 +69,8 @@ func parseTemplate(files fs.FS, name string) (*template.Template, error) {
 		"word":      classLabel,
 		"backend":   describeBackend,
 		"checker":   label.Checker,
+		"claim":     label.ClaimName,
+		"outcome":   outcomeName,
 		"kind":      anomalykind.Singular,
 
 		"loggedEventRows": loggedEventRows,

@@ -79,7 +79,7 @@ func WritePlan(w io.Writer, p harness.Plan) error {
 	} else {
 		for _, f := range p.Schedule {
 			t.line("  %-4s %-26s %-16s %s",
-				f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
+				f.ID, story.Fault(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
 		}
 	}
 
@@ -178,7 +178,7 @@ func (t *textWriter) writeVerdict(res harness.Result, verdict string) {
 	}
 
 	counts := outcomeCounts(s)
-	t.line("operations: %d, %d ok, %d fail, %d info (%s acknowledged)",
+	t.line("operations: %d, %d ok, %d failed, %d indeterminate (%s acknowledged)",
 		counts.Total(), s.OK, s.Fail, s.Info, counts.Percent())
 }
 
@@ -263,7 +263,7 @@ func (t *textWriter) writeFaults(faults []harness.FaultRecord) {
 			when = fmt.Sprintf("%.2fs-(never healed)", f.Evidence.Began().Seconds())
 		}
 
-		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, faultTitle(f.Fault), when, proof, f.Ops)
+		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, story.Fault(f.Fault), when, proof, f.Ops)
 		if f.Evidence.Dropped > 0 {
 			line += ", " + story.Count(int(f.Evidence.Dropped), "packet", "packets") + " dropped"
 		}

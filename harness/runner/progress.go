@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/verdict"
 )
 
@@ -158,14 +159,14 @@ func (t *progressTracker) addActiveFault(f harness.Fault) {
 	t.update(func() {
 		t.activeFaults = append(t.activeFaults, f)
 		slices.SortFunc(t.activeFaults, func(x, y harness.Fault) int { return cmp.Compare(x.ID, y.ID) })
-		t.addNoteLocked(f.ID + " injected: " + f.Kind + " " + f.Name)
+		t.addNoteLocked(f.ID + " injected: " + story.Fault(f))
 	})
 }
 
 func (t *progressTracker) removeActiveFault(f harness.Fault, outcome string) {
 	t.update(func() {
 		t.activeFaults = slices.DeleteFunc(t.activeFaults, func(x harness.Fault) bool { return x.ID == f.ID })
-		t.addNoteLocked(f.ID + " " + outcome + ": " + f.Kind + " " + f.Name)
+		t.addNoteLocked(f.ID + " " + outcome + ": " + story.Fault(f))
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/grudge"
 )
@@ -67,7 +68,7 @@ func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 		f.Nodes = c.find(*f.Role)
 	}
 
-	f.Kind, f.Name = c.kindOnCluster(f.Kind), cmp.Or(f.Name, "scripted")
+	f.Kind, f.Name = c.kindOnCluster(f.Kind), cmp.Or(f.Name, story.ScriptedFault)
 	f.Nodes = slices.Compact(slices.Sorted(slices.Values(f.Nodes)))
 	if f.Does(harness.BlocksLinks) && len(f.Links) == 0 {
 		if f.Links = grudge.LinksAcross(c.Nodes(), f.Nodes); len(f.Links) == 0 {

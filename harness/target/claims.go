@@ -95,8 +95,8 @@ func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims,
 	p.require(r.Zones != 1 && r.Zones <= r.N, "replication.zones", "write from 2 to replication.n")
 	p.require(r.WPerZone <= r.W, "replication.w-per-zone", "also state w, the sum over all zones")
 	p.require(!r.Sloppy || r.WPerZone == 0 && !c.LocalQuorum, "replication.sloppy",
-		"sloppy quorums promise neither w-per-zone nor local-quorum")
-	const sloppy = "sloppy quorums need not overlap, so they do not promise %s: write %s"
+		"sloppy quorums provide neither w-per-zone nor local-quorum")
+	const sloppy = "sloppy quorums need not overlap, so they do not provide %s: write %s"
 	listed := c.Listings.Model
 	p.require(!r.Sloppy || !model.HasQuorum(), "promises", sloppy, model, model.Base())
 	p.require(!r.Sloppy || !listed.HasQuorum(), "listings.promises", sloppy, listed, listed.Base())

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/target/thirdparty"
 )
 
-// A Variation says what a hunt may vary without changing the store's guarantees.
+// A Variation says what a hunt may vary without changing the store's claims.
 type Variation struct {
 	ValueLimit int                 // bytes of the largest value; 0: not known
 	Sizes      []int               // of the cluster
@@ -50,7 +50,7 @@ func (f *targetFile) parseVariation(reportProblem func(field string, err error))
 		default:
 			for _, value := range values {
 				if _, weak := f.Weaker[name+"="+value]; weak {
-					reportProblem(field, fmt.Errorf("%q weakens the store's guarantees, see \"weaker\"", value))
+					reportProblem(field, fmt.Errorf("%q weakens the store's claims, see \"weaker\"", value))
 				} else if !settings[i].Allows(value) {
 					reportProblem(field, fmt.Errorf("%q is not a value of this setting", value))
 				}

@@ -113,7 +113,7 @@ func claimsOfAllFindings(res harness.Result) (all []harness.ClaimResult) {
 				return other.Name == c.Name && other.Workload == c.Workload
 			}
 			if slices.ContainsFunc(all, sameName) { // two checkers verify the same property
-				c.Name = label.Checker(label.OwnChecker(f))
+				c.Name = label.StoredChecker(label.OwnChecker(f))
 			}
 			all = append(all, c)
 		}
@@ -128,7 +128,7 @@ func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimRe
 	}
 
 	c := harness.ClaimResult{
-		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.CheckerGuarantee(f)),
+		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.StoredClaim(f)),
 		Outcome: harness.ClaimNotChecked,
 		Detail:  label.FindingSummary(f),
 		Checked: f.Checked,

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/story"
 )
 
 // incompleteRunDoubts returns the reasons why a history is not that of a complete run.
@@ -77,7 +78,7 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 	}
 
 	for _, f := range p.Schedule {
-		what := fmt.Sprintf("fault %s (%s %s)", f.ID, f.Kind, f.Name)
+		what := fmt.Sprintf("fault %s (%s)", f.ID, story.Fault(f))
 		i := slices.IndexFunc(records, func(r harness.FaultRecord) bool { return r.Fault.ID == f.ID })
 		if i < 0 {
 			doubts.Add(doubt.FaultNotInjected, what+" was never injected")

@@ -85,7 +85,7 @@ func excuseEffectsOfFailedFaults(res harness.Result, h *batch.History) {
 			nodes[op.Index] = op.Node
 		}
 
-		why := fmt.Sprintf("cartwheel has failed in fault %s (%s %s)", r.Fault.ID, r.Fault.Kind, r.Fault.Name)
+		why := fmt.Sprintf("cartwheel has failed in fault %s (%s)", r.Fault.ID, story.Fault(r.Fault))
 		for i, f := range res.Findings {
 			follows := func(line int) bool {
 				mayBeAffected := f.Checker != crash.Name || r.Fault.Affects(nodes[line])

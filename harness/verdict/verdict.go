@@ -86,7 +86,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 			continue
 		}
 		if len(reasons) > 0 {
-			reasons = append(reasons, label.Finding(f)+": "+label.DescribeViolation(f))
+			reasons = append(reasons, label.Reason(f))
 			continue
 		}
 		if f.Checker == script.Function {
@@ -98,7 +98,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 		onlyDiffer := slices.Contains(f.Properties, finalstate.ClaimName(res.Plan.Terms.Repair != harness.RepairNever))
 		if violated == "" || len(f.Properties) == 0 || inZone || onlyDiffer {
 			// The violated guarantee is not part of the consistency model, or the model holds without it.
-			violated = label.CheckerGuarantee(f)
+			violated = label.InSentence(label.CheckerClaim(f))
 		}
 
 		what, remark := label.Headline(f)
@@ -132,7 +132,9 @@ func validRunReasons(res harness.Result) []string {
 		}
 		switch {
 		case c.Outcome == harness.ClaimHeld:
-			held = append(held, names...)
+			for _, c.Name = range names {
+				held = append(held, label.ClaimName(c))
+			}
 		case c.Outcome == harness.ClaimNotClaimed:
 			unclaimed = append(unclaimed, c.Name)
 		case len(names) > 0 || !ofChecker:

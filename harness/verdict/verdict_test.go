@@ -21,9 +21,9 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 
 	terms := harness.Terms{Model: "eventual", Guarantee: "eventual consistency", Version: "0.7"}
 	for want, p := range map[string]harness.Plan{
-		"the history violated durability":         {},
-		"the reference store violated durability": {Target: "cartwheel"},
-		"olric 0.7 violated eventual consistency": {Target: "olric", Terms: terms},
+		`the history violated "no lost writes"`:         {},
+		`the reference store violated "no lost writes"`: {Target: "cartwheel"},
+		"olric 0.7 violated eventual consistency":       {Target: "olric", Terms: terms},
 	} {
 		got := violationReasons(harness.Result{Plan: p, Findings: []harness.Finding{lost}})
 		if want += ": 2 of 9 acknowledged writes were lost"; got[0] != want {
@@ -53,7 +53,7 @@ func TestHeadlineOfAMixedRunNamesTheWorkloadOfItsCount(t *testing.T) {
 
 	want := []string{
 		"olric violated eventual consistency: in register, 2 of 9 writes were lost",
-		"durability in unique: 2 of 9 writes were lost",
+		`"no lost writes in unique": 2 of 9 writes were lost`,
 	}
 	if got := violationReasons(res); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)

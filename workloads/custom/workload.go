@@ -38,7 +38,7 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
 	}
 
-	t.Guarantee = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
+	t.Guarantee = cmp.Or(c.Guarantee, "the claim of workload "+c.Name)
 	checker := WrapChecker(c.Checker, t.Guarantee)
 	w := harness.Workload{
 		Name:      c.Name,

@@ -30,7 +30,7 @@ var (
 	quorums     = Label(mark.Subject + "Quorums and sessions")
 	deletes     = Label(mark.Subject + "Deletes and expiry")
 	recovery    = Label(mark.Subject + "Membership and recovery")
-	controls    = Label(mark.Subject + "Controls: weak settings that the checkers must catch")
+	controls    = Label(mark.Subject + "Expected failures: weak settings that the checkers must catch")
 )
 
 var _ = ReportAfterSuite("runs", spec.PrintSummary)

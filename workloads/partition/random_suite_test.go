@@ -65,14 +65,15 @@ var _ = DescribeTable("under random faults,",
 	Entry("cart-full: a refused hint is no acknowledgement", handoff, simulated, limit, suite.Config{
 		Nemesis: "partition", Settings: "check-interval=5s",
 	}),
-	Entry("register-mended: read repair alone is enough", readRepair, simulated, limit, suite.Config{
-		Nemesis: "partition,membership=amid-leave",
+	Entry("register-repair: read repair alone is enough", readRepair, simulated, limit, suite.Config{
+		Workload: "register-mended", Nemesis: "partition,membership=amid-leave",
 	}),
 	Entry("bulk: no key of a bulk load is lost", antiEntropy, simulated, limit, suite.Config{
 		Nemesis: "partition=isolate+minority", Settings: "partitions=4,batch-keys=1,hint-bytes=4096",
 	}),
-	Entry("anything: all options work on hot and cold keys", quorums, simulated, limit, suite.Config{
-		Nemesis: "partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter",
+	Entry("all-options: any request works on hot and cold keys", quorums, simulated, limit, suite.Config{
+		Workload: "anything",
+		Nemesis:  "partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter",
 	}),
 	Entry("cart-deleted-late: deleted carts stay deleted through crashes", deletes, simulated, limit, suite.Config{
 		Nemesis: "partition,kill,membership=join", Settings: "partitions=16", // so that joins are quick with any N

@@ -66,7 +66,7 @@ func withoutKinds(res harness.Result, kinds []string) harness.Result {
 		}
 
 		rest.Verdict, rest.Findings = harness.Worst(rest.Verdict, f.Verdict), append(rest.Findings, f)
-		rest.Reasons = append(rest.Reasons, label.Finding(f)+": "+label.DescribeViolation(f))
+		rest.Reasons = append(rest.Reasons, label.Reason(f))
 	}
 	return rest
 }

@@ -18,7 +18,7 @@ func TestFailedControlExplainsOnlyItsEarliestUnintendedViolation(t *testing.T) {
 	}}, []string{"lost-write"})
 
 	got := Describe(res)
-	if causeOf(res) != "cause" || !strings.Contains(got, "\nThe cause.\n") || strings.Contains(got, "durability") {
+	if causeOf(res) != "cause" || !strings.Contains(got, "\nThe cause.\n") || strings.Contains(got, "no lost") {
 		t.Errorf("got the cause %q and:\n%s\nwant only the earlier invariant", causeOf(res), got)
 	}
 }

@@ -30,7 +30,7 @@ func TestLogNamesTheTargetsOfAFault(t *testing.T) {
 
 	want := strings.Join([]string{
 		"~ load began", "| f1 injected: partition isolate, n1 ⇹ n2",
-		"~ load 1s of 30s, 0 operations/s, 7 ok, 0 failed, 0 unknown; partition isolate, n1 ⇹ n2",
+		"~ load 1s of 30s, 0 operations/s, 7 ok, 0 failed, 0 indeterminate; partition isolate, n1 ⇹ n2",
 		"~ f1 healed: partition isolate",
 	}, "\n")
 	if got := strings.ReplaceAll(strings.TrimSpace(out.String()), "cart               ", ""); got != want {

@@ -66,7 +66,7 @@ func checkRequirements(t harness.Terms, models []harness.ConsistencyModel, funct
 	if err := workloads.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Model) {
 		return err
 	}
-	return fmt.Errorf("needs a store that guarantees %s or a stronger isolation model, not %s "+
+	return fmt.Errorf("needs a store that claims %s or a stronger isolation model, not %s "+
 		"(name one with --promises)", models[0], t.Model)
 }
 

@@ -153,6 +153,6 @@ func (b counterBounds) String() string {
 	if b.low == b.high {
 		return s + ", and nothing else was under way"
 	}
-	return s + fmt.Sprintf(", and with what was under way or of unknown outcome it may have been %d to %d",
+	return s + fmt.Sprintf(", and with what was under way or indeterminate it may have been %d to %d",
 		b.low, b.high)
 }

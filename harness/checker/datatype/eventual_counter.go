@@ -124,7 +124,7 @@ func (t *storeCounterHistory) checkFinal(
 		found.Add(kind, r.Inv.Index, func() harness.Anomaly {
 			a := t.explain(key, r, b)
 			if within {
-				a.Story = append(a.Story, "No choice among the adds of unknown outcome gives this count.")
+				a.Story = append(a.Story, "No choice among the indeterminate adds gives this count.")
 			}
 			return a
 		})

@@ -136,7 +136,7 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 		}
 	}
 	if c.NeverRepairs {
-		keys = story.Count(c.keys, "undisturbed key", "undisturbed keys")
+		keys = story.Count(c.keys, "unaffected key", "unaffected keys")
 	}
 	if c.unconvergedUndisturbed > 0 {
 		figures[UndisturbedFigure] = float64(c.unconvergedUndisturbed)

@@ -99,7 +99,7 @@ func (a *analysis) addTransactionEvidence(an *harness.Anomaly, txns ...*transact
 		case harness.Fail:
 			who += ", failed"
 		case harness.Info:
-			who += ", outcome unknown"
+			who += ", indeterminate"
 		}
 
 		steps := a.formatSteps(t)

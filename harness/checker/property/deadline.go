@@ -65,7 +65,7 @@ func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair har
 	if stopped && !slices.Contains(f.Properties, string(Convergence)) {
 		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
 			"such reads already violate quorum consistency. To see whether the writes appear later, " +
-			"run again with a model without quorum, such as --promises eventual."
+			"run again with a consistency model without quorum, such as --promises eventual."
 	}
 
 	switch {

@@ -41,7 +41,7 @@ const (
 	clocksMoved           = "where a fault may have moved a clock"
 	diskLost              = "after the loss of a disk"
 	indeterminateWrite    = "with an indeterminate write"
-	mayBeStale            = "where the model allows stale reads"
+	mayBeStale            = "where the consistency model allows stale reads"
 	finalReadsUnconverged = "whose final reads failed or differ"
 	mayBeExpiring         = "with a value that may have been expiring"
 )

@@ -297,7 +297,7 @@ func TestLossIsExplainedWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 	lost, stale := byChecker["lasting"], byChecker["recency"]
 	hasIndeterminatePut := func(a harness.Anomaly) bool {
 		return slices.ContainsFunc(a.Table.Rows, func(r harness.EvidenceRow) bool {
-			return strings.HasPrefix(r.What, "put") && strings.HasPrefix(r.Result, "unknown")
+			return strings.HasPrefix(r.What, "put") && strings.HasPrefix(r.Result, "indeterminate")
 		})
 	}
 	if !slices.ContainsFunc(lost.Anomalies, hasIndeterminatePut) {

@@ -78,7 +78,7 @@ func (rc *recoveryCheck) doubtAboutChange(c membershipChange) string {
 
 	switch {
 	case disturbed:
-		return "another fault may have disturbed it"
+		return "another fault may have interfered with it"
 	case c.TookBefore == 0:
 		return fmt.Sprintf("no %s has completed before: check the membership commands, or raise "+
 			"--startup", c.Name)

@@ -108,7 +108,7 @@ func ChecksForModel(terms harness.Terms, offered []Check) ([]harness.Checker, er
 	}
 
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], terms.Model)
+		return nil, fmt.Errorf("cannot check %s, which the consistency model %s includes", missing[0], terms.Model)
 	}
 	return append(selected, last...), nil
 }

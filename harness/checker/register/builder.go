@@ -158,7 +158,7 @@ func (b *registerBuilder) finish() (all []*register, needsSearch bool) {
 // setDoubtIfAmbiguous sets the doubt of a register whose reads cannot be attributed to its writes.
 func (b *registerBuilder) setDoubtIfAmbiguous(r *register) {
 	if b.isUpdated[r.key] {
-		r.doubt = "the zone test cannot check conditional writes or appends"
+		r.doubt = "the fast check of linearizability cannot check conditional writes or appends"
 	}
 
 	written := make(map[string]int, len(r.ops)/2) // by value: the index of its write

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"html"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -151,7 +150,7 @@ func (l linearizabilityChecker) visualize(
 		}
 		notes = append(notes, porcupine.Annotation{
 			Tag: "faults", Start: int64(f.From), End: int64(min(f.To, end)),
-			Description: strings.TrimSpace(f.Fault.Kind + " " + f.Fault.Name), Details: f.String(),
+			Description: story.Fault(f.Fault), Details: f.String(),
 		})
 	}
 

@@ -198,9 +198,9 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 				"a slow failover: raise --time for more faults")
 			leads = append(leads, harness.Lead{Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from})
 		case o.lastingFault != nil:
-			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s "+
-				"%s): run again without that kind of fault",
-				o.summary(), o.lastingFault.ID, o.lastingFault.Kind, o.lastingFault.Name))
+			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s): "+
+				"run again without that kind of fault",
+				o.summary(), o.lastingFault.ID, story.Fault(*o.lastingFault)))
 		case c.overloadExplains(o):
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:

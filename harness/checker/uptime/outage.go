@@ -209,7 +209,7 @@ func (s steadyPeriod) describeFaults() string {
 	}
 	var names []string
 	for _, w := range s.faults {
-		names = append(names, fmt.Sprintf("%s (%s %s)", w.Fault.ID, w.Fault.Kind, w.Fault.Name))
+		names = append(names, fmt.Sprintf("%s (%s)", w.Fault.ID, story.Fault(w.Fault)))
 	}
 	return "under " + strings.Join(names, " and ")
 }

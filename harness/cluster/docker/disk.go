@@ -21,14 +21,15 @@ func (c *Cluster) DiskFaults() []string {
 func (c *Cluster) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	for _, what := range f.Does() {
 		if supported := c.DiskFaults(); !slices.Contains(supported, what) {
-			return fmt.Errorf("disturb the disk of %s: no %s here, only %v: see 'cartwheel doctor'", n, what, supported)
+			return fmt.Errorf("inject a disk fault on %s: no %s here, only %v: see 'cartwheel doctor'",
+				n, what, supported)
 		}
 	}
 	return c.injectDiskFault(ctx, n, f)
 }
 
 func (c *Cluster) injectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	return c.withNodeLock(ctx, "disturb the disk of", n, func(r *runningCluster, p *pod) error {
+	return c.withNodeLock(ctx, "inject a disk fault on", n, func(r *runningCluster, p *pod) error {
 		if err := f.Valid(); err != nil {
 			return err
 		}

@@ -166,11 +166,11 @@ func (d thirdPartyDisks) DiskFaults() []string {
 // InjectDiskFault injects a disk fault, unless it is refused.
 func (d thirdPartyDisks) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	if d.cluster.layout.HoldsNoData(n) {
-		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
+		return fmt.Errorf("inject a disk fault on %s: its role has no data directory", n)
 	}
 	for _, name := range f.Does() {
 		if err := d.RefusesDisk(name); err != nil {
-			return fmt.Errorf("disturb the disk of %s: %s: %w", n, name, err)
+			return fmt.Errorf("inject a disk fault on %s: %s: %w", n, name, err)
 		}
 	}
 	return d.cluster.injectDiskFault(ctx, n, f)

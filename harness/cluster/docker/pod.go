@@ -179,7 +179,7 @@ func (p *podFactory) startEachPeer(
 	// transient failure, and mixing backends in one cluster is not supported.
 	if len(backends) != 1 {
 		disconnectPods(pods)
-		return nil, "", errors.New("the pods detected different iptables backends")
+		return nil, "", errors.New("the nodes detected different iptables backends")
 	}
 
 	for backend := range backends {

@@ -17,7 +17,7 @@ func (c *ReferenceCluster) DiskFaults() []string { return slices.Clone(c.diskFau
 // InjectDiskFault damages a file, or makes system calls slow or fail. The fault persists across
 // restarts of the store.
 func (c *ReferenceCluster) InjectDiskFault(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
-	return c.withNodeLock(ctx, "disturb the disk of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "inject a disk fault on", id, func(n *node) error {
 		err := f.Valid()
 		for _, what := range f.Does() {
 			if !slices.Contains(c.diskFaults, what) {

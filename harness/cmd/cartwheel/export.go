@@ -29,7 +29,7 @@ It first runs that test on the store in the working directory, so export before 
 The exit code is 2 unless the test has failed reliably.
 
 With --issue it writes a bug report about an invalid run to standard output,
-as Markdown: the store's version and settings, the guarantee, the minimal history, the faults and
+as Markdown: the store's version and settings, the claim, the minimal history, the faults and
 the command that repeats the run. Secrets are masked. Nothing is sent anywhere.
 
 With --edn it writes the client operations of a run or a history file in a format that Jepsen's

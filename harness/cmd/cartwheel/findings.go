@@ -20,14 +20,14 @@ func (a *app) findingsCommand() *cobra.Command {
 		Use:   "findings [STORE[/ID]...]",
 		Short: "Reproduce known bugs of real stores",
 		Long: `Runs the tests that reproduce known bugs, and prints how often each showed its anomaly. If a version
-or setting is known in which the same test passes, that control runs too, with the same seeds.
+or setting is known in which the same test passes, it gets control runs with the same seeds.
 
 A store is a built-in one, or a target file that lists its own findings under "published". Without
 arguments all built-in findings run, except those whose image is built by hand. That takes hours.
 docs/reference/FINDINGS.md lists them.
 
-Exit codes: 0 each finding was reproduced at least once and no control failed, 1 otherwise, 2 runs
-were inconclusive.`,
+Exit codes: 0 each finding was reproduced at least once and no control run failed, 1 otherwise,
+2 runs were inconclusive.`,
 		Example: `  cartwheel findings --list
   cartwheel findings redis/failover --count 1
   cartwheel findings nats ./my-store.yaml`,
@@ -71,7 +71,7 @@ were inconclusive.`,
 
 	f := c.Flags()
 	f.BoolVar(&list, "list", false, "only list the findings")
-	f.IntVar(&r.Count, "count", 3, "runs of each finding, and of its control")
+	f.IntVar(&r.Count, "count", 3, "runs of each finding, and control runs")
 	f.Uint64Var(&r.Seed, "seed", 0, "seed of the first of these runs (default: a new one)")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&record, "record", "", "update the counts in this JSON file")
@@ -87,7 +87,7 @@ func (a *app) printAndRecordFinding(f published.Finding, row published.Row) {
 	}[verdict]
 	control := ""
 	if f.HasControl() {
-		control = fmt.Sprintf("; the control was valid in %d of %d", row.Control.Expected, row.Control.Runs)
+		control = fmt.Sprintf("; %d of %d control runs were valid", row.Control.Expected, row.Control.Runs)
 	}
 	a.print("%s: %s: %s in %d of %d runs, %v each%s",
 		word, f.Name(), f.Anomaly, row.Test.Expected, row.Test.Runs, row.Test.MedianRunTime(), control)

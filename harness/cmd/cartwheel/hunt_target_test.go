@@ -55,6 +55,7 @@ func TestHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	log, _ := os.ReadFile(filepath.Join(folder, "part-0.log"))
 	_, link, _ := strings.Cut(string(page), `<a href="`)
 	link, _, _ = strings.Cut(link, `"`)
+	link, _, _ = strings.Cut(link, "#")
 	if _, err := os.Stat(filepath.Join(folder, link)); err != nil || link == "" {
 		t.Errorf("the page links to %q: %v; want an existing file", link, err)
 	}

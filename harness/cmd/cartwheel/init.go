@@ -18,7 +18,7 @@ func (a *app) initCommand() *cobra.Command {
 		Long: `Writes cartwheel.yaml, and .github/workflows/cartwheel.yml at the root of the repository. The
 target file has what the project states in a compose file with several nodes, or else in a
 Dockerfile, a Go main package or Cargo.toml. Values that it has inferred are marked as guesses. What
-only you know, such as the store's guarantee, has the value FILL_IN, and the file is refused until
+only you know, such as the consistency model, has the value FILL_IN, and the file is refused until
 you have replaced that. Run init again to list the lines that are left.
 
 The target file also says how to call the store: through the gRPC service in a .proto file, through

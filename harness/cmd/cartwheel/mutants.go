@@ -26,15 +26,15 @@ func (a *app) mutantsCommand() *cobra.Command {
 		Short: "Mutation testing: seed known bugs in the store and check that each is found",
 		Long: `Builds the store with one seeded bug at a time, and tests it with one seed after the other. A bug
 counts as found when the expected checker reports the expected anomaly. A crash, a timeout or
-another anomaly does not count. Then the correct store, the control, does the same runs and must be
-valid.
+another anomaly does not count. Then the same runs are made with the correct store. These control
+runs must be valid.
 
 harness/lab/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
 Without IDs all bugs are tested; in containers only those that are marked for it. Results are
 saved after every run, and --resume continues after an interruption.
 
-Exit codes: 0 every bug was found and the control is valid, 1 a bug was not found or the control is
-invalid, 2 the control has no verdict.`,
+Exit codes: 0 every bug was found and the control runs are valid, 1 a bug was not found or a control
+run is invalid, 2 the control runs have no verdict.`,
 		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker

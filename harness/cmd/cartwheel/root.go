@@ -135,7 +135,7 @@ To test your store, run these commands in its repository. Each prints the next s
 To try cartwheel without a store or Docker, run "cartwheel test --cluster sim". It tests the
 included reference store in deterministic simulation.
 
-Exit codes: 0 valid, 1 invalid (the store violated a guarantee), 2 unknown (the run is inconclusive),
+Exit codes: 0 valid, 1 invalid (the store violated a claim), 2 unknown (the run is inconclusive),
 254 wrong usage, 255 the harness itself failed.
 
 Flags can also be set by environment variables, such as --time by CARTWHEEL_TIME. A hunt in

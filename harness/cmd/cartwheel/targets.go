@@ -86,7 +86,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeStoreModel(s))
 	if s.Claims != nil {
 		if c, err := s.Claims(thirdparty.DefaultSettings(s.Settings)); err == nil && c.Repair == harness.RepairNever {
-			b.WriteString("  but with repair: never, nodes may disagree where a fault or an error has disturbed a write\n")
+			b.WriteString("  but with repair: never, nodes may disagree where a fault or an error affected a write\n")
 		}
 	}
 	describeModels(b, s)

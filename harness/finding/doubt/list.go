@@ -69,7 +69,7 @@ func Of(res harness.Result) (doubts List) {
 func OfFindings(findings []harness.Finding) (doubts List) {
 	for _, f := range findings {
 		if f.Verdict != harness.Valid && f.Verdict != harness.Invalid {
-			text := label.Finding(f) + ": " + label.DescribeViolation(f)
+			text := label.Reason(f)
 			doubts = append(doubts, harness.Doubt{Kind: cmp.Or(f.Doubt, Other), Checker: f.Checker, Text: text})
 		}
 	}

@@ -1,17 +1,25 @@
 package label
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 )
 
 // Claim names a claim in a list: "no lost writes in register".
 func Claim(c harness.ClaimResult) string {
-	if c.Workload == "" {
+	return ClaimName(c) + story.With(" in ", c.Workload)
+}
+
+// ClaimName returns the display name of a claim. A user's own checker keeps its words.
+func ClaimName(c harness.ClaimResult) string {
+	if c.Checker != "" && CheckerNames[strings.TrimPrefix(c.Checker, c.Workload+" ")] == "" {
 		return c.Name
 	}
-	return c.Name + " in " + c.Workload
+	return cmp.Or(shownNames[c.Name], c.Name)
 }
 
 // ClaimsBeyondSummaries returns the claims of a run that add to the summaries of its findings:

@@ -9,31 +9,64 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/anomalykind"
+	"cartwheel/harness/finding/story"
 )
 
 // ConfidenceRunsMin is the least number of runs for which a confidence interval is worth showing.
 const ConfidenceRunsMin = 10
 
-// Checker returns the display name of a checker, given its [OwnChecker] name.
-func Checker(name string) string { return cmp.Or(strings.TrimPrefix(CheckerNames[name], "the "), name) }
+// StoredChecker returns the stored name of a checker, given its [OwnChecker] name.
+func StoredChecker(name string) string {
+	return cmp.Or(strings.TrimPrefix(CheckerNames[name], "the "), name)
+}
+
+// Checker names a checker in a sentence, given its [OwnChecker] name.
+func Checker(name string) string {
+	return InSentence(cmp.Or(shownNames[CheckerNames[name]], StoredChecker(name)))
+}
 
 // OwnChecker returns the name that a finding's checker has if its workload runs alone.
 func OwnChecker(f harness.Finding) string { return strings.TrimPrefix(f.Checker, f.Workload+" ") }
 
-// Finding returns the display name of a finding's checker: "durability", or in a run of several
-// workloads "durability in cart".
+// Finding returns the display name of a finding's checker: "no lost writes", or in a run of several
+// workloads "no lost writes in cart".
 func Finding(f harness.Finding) string {
-	if name := OwnChecker(f); f.Workload != "" && CheckerNames[name] != "" {
-		return Checker(name) + " in " + f.Workload
+	name := OwnChecker(f)
+	if CheckerNames[name] == "" {
+		return f.Checker
 	}
-	return Checker(f.Checker)
+	return cmp.Or(shownClaim(f), StoredChecker(name)) + story.With(" in ", f.Workload)
 }
 
-// CheckerGuarantee returns what a store violates if a finding's checker finds an anomaly.
-func CheckerGuarantee(f harness.Finding) string {
+// StoredClaim returns the stored name of the claim of a finding's checker.
+func StoredClaim(f harness.Finding) string {
 	name, _, _ := strings.Cut(CheckerNames[OwnChecker(f)], " (")
 	return cmp.Or(name, f.Checker)
 }
+
+// CheckerClaim returns what a store violates if a finding's checker finds an anomaly.
+func CheckerClaim(f harness.Finding) string { return cmp.Or(shownClaim(f), StoredClaim(f)) }
+
+// shownClaim returns "" if a finding's checker is shown by its stored name. The finding may know
+// its claim more exactly than the table: under last-write-wins, "no lost writes" is "no lost keys".
+func shownClaim(f harness.Finding) string {
+	shown := shownNames[CheckerNames[OwnChecker(f)]]
+	if len(f.Properties) > 0 && (strings.HasPrefix(shown, "no ") || OwnChecker(f) == "steady") {
+		return strings.Join(f.Properties, " and ")
+	}
+	return shown
+}
+
+// InSentence quotes a name such as "no lost writes", which would otherwise negate its sentence.
+func InSentence(name string) string {
+	if strings.HasPrefix(name, "no ") {
+		return `"` + name + `"`
+	}
+	return name
+}
+
+// Reason returns a finding as a reason for a verdict: its name, and what it has found.
+func Reason(f harness.Finding) string { return InSentence(Finding(f)) + ": " + DescribeViolation(f) }
 
 // kindCountPattern matches a count as checkers write it in a summary: "2 lost-write".
 var kindCountPattern = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
@@ -106,7 +139,7 @@ func cutRemark(summary string) (rest, remark string) {
 	return summary, ""
 }
 
-// Statement returns the sentence that says how an anomaly violates its guarantee.
+// Statement returns the sentence that says how an anomaly violates its claim.
 func Statement(a harness.Anomaly) string {
 	if len(a.Story) == 0 {
 		return ""

@@ -23,10 +23,14 @@ func TestDisplayNames(t *testing.T) {
 	for _, c := range [][2]string{
 		{label.Checker("steady"), "session guarantees"},
 		{label.Checker("siblings"), "bound on siblings"},
-		{label.Finding(harness.Finding{Checker: "cart lost-writes", Workload: "cart"}), "durability in cart"},
+		{label.Finding(harness.Finding{Checker: "cart lost-writes", Workload: "cart"}), "no lost writes in cart"},
+		{label.Finding(harness.Finding{Checker: "lost-writes", Properties: []string{"no lost keys"}}), "no lost keys"},
+		{label.StoredChecker("lost-writes"), "durability"},
+		{label.Claim(harness.ClaimResult{Name: "durability", Checker: "lost-writes"}), "no lost writes"},
+		{label.Claim(harness.ClaimResult{Name: "durability", Checker: "my checker"}), "durability"},
 		{label.Finding(harness.Finding{Checker: "monotonic counter"}), "monotonic counter"},
-		{label.CheckerGuarantee(harness.Finding{Checker: "register zones", Workload: "register"}), "linearizability"},
-		{label.CheckerGuarantee(harness.Finding{Checker: "monotonic counter"}), "monotonic counter"},
+		{label.CheckerClaim(harness.Finding{Checker: "register zones", Workload: "register"}), "linearizability"},
+		{label.CheckerClaim(harness.Finding{Checker: "monotonic counter"}), "monotonic counter"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])

@@ -5,7 +5,7 @@ import "cartwheel/harness"
 // What is shown for a finding that does not fail its run, but has not passed either.
 const (
 	NotChecked   = "not checked"   // the checker saw nothing to check
-	NotSatisfied = "not satisfied" // a property that the store does not guarantee
+	NotSatisfied = "not satisfied" // the store does not claim it
 )
 
 // FindingOutcome returns what to show for a finding: its verdict, [NotChecked] or [NotSatisfied].

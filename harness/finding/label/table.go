@@ -1,8 +1,20 @@
 package label
 
-// CheckerNames names each checker after the guarantee that it checks, so that a store can be said
-// to violate it. A remark in parentheses tells checkers of the same guarantee apart. Claims and
-// the failures of the kind undecided-check are stored under these names, which must therefore stay.
+// shownNames has the stored names of checkers and claims that users see in other words.
+var shownNames = map[string]string{
+	"convergence of undisturbed keys": "convergence of keys that no fault affected",
+	"durability":                      "no lost writes",
+	"linearizability (zone test)":     "linearizability",
+	"listing guarantees":              "listing claims",
+	"read recency":                    "no stale reads",
+	"read recency within a zone":      "no stale reads within a zone",
+	"read validity":                   "no phantom values and no false siblings",
+	"replication guarantees":          "replication claims",
+}
+
+// CheckerNames names each checker after the claim that it checks, so that a store can be said to
+// violate it. A remark in parentheses tells checkers of the same claim apart. Claims and the
+// failures of the kind undecided-check are stored under these names, which must therefore stay.
 var CheckerNames = map[string]string{
 	"audits":            "internal invariants",
 	"availability":      "availability",

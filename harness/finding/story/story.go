@@ -17,6 +17,17 @@ import (
 // valueCharsMax is the maximum length of a formatted value, in characters.
 const valueCharsMax = 60
 
+// ScriptedFault is the stored name of a fault whose exact parameters a scenario gave.
+const ScriptedFault = "scripted"
+
+// Fault names a fault by its kind and its variant: "partition halves".
+func Fault(f harness.Fault) string {
+	if f.Name == ScriptedFault {
+		return f.Kind
+	}
+	return strings.TrimSpace(f.Kind + " " + f.Name)
+}
+
 // Time formats an offset from the start of the run.
 func Time(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
 

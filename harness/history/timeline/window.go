@@ -124,7 +124,7 @@ const slowInjectionThreshold = 10 * time.Millisecond
 // String describes the fault, the affected nodes and links, and its times.
 func (w Window) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s (%s", w.Fault.ID, strings.TrimSpace(w.Fault.Kind+" "+w.Fault.Name))
+	fmt.Fprintf(&b, "%s (%s", w.Fault.ID, story.Fault(w.Fault))
 	if len(w.Fault.Nodes) > 0 {
 		fmt.Fprintf(&b, " of %s", story.Nodes(w.Fault.Nodes))
 	}

@@ -194,7 +194,7 @@ func (x Matrix) WriteText(w io.Writer) error {
 	}
 
 	x.writeUnexpectedOutcomes(&b)
-	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n", story.Count(len(x.Control), "run", "runs"),
+	fmt.Fprintf(&b, "control runs: %s, %d valid, %d unknown, %d invalid\n", story.Count(len(x.Control), "run", "runs"),
 		x.countControls(harness.Valid), x.countControls(harness.Unknown), x.FalseAlarms())
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write matrix: %w", err)

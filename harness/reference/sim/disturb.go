@@ -102,7 +102,7 @@ func (c *Cluster) DiskFaults() []string {
 
 // InjectDiskFault makes the node's disk slow or failing, or changes its files.
 func (c *Cluster) InjectDiskFault(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	return c.withMachine(ctx, "disturb the disk of", n, func(_ *wire.Net, v *machine) error {
+	return c.withMachine(ctx, "inject a disk fault on", n, func(_ *wire.Net, v *machine) error {
 		if err := f.Valid(); err != nil {
 			return err
 		}

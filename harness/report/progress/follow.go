@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/runner"
 )
 
@@ -28,7 +29,7 @@ func NewCallback(
 		var faults []string
 		for _, f := range p.Active {
 			faults = append(faults, describe(f))
-			if start, ok := strings.CutSuffix(note, f.Kind+" "+f.Name); ok && strings.HasPrefix(note, f.ID+" ") {
+			if start, ok := strings.CutSuffix(note, story.Fault(f)); ok && strings.HasPrefix(note, f.ID+" ") {
 				note = start + describe(f)
 			}
 		}
@@ -65,7 +66,7 @@ func formatProgress(p runner.Progress, faults []string) (line string, block []st
 		return line, block
 	}
 
-	ops := fmt.Sprintf("%d ok, %d failed, %d unknown", p.OK, p.Fail, p.Info)
+	ops := fmt.Sprintf("%d ok, %d failed, %d indeterminate", p.OK, p.Fail, p.Info)
 	if p.Activity == "" {
 		ops = fmt.Sprintf("%.0f operations/s, %s", p.OpsPerSecond, ops)
 	}

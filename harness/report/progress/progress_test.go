@@ -52,10 +52,10 @@ func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	p.Phase, p.Elapsed, p.Remaining, p.Activity = harness.Final, 46*time.Second, 0, "read 3 of 9 keys"
 	show(p)
 
-	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
-load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
+	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 indeterminate; partition halves [n1 n2]; pause one [n4]
+load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 indeterminate; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
-load 20s of 30s, healing f1, 90 ok, 8 failed, 2 unknown; key \u001b[2J
+load 20s of 30s, healing f1, 90 ok, 8 failed, 2 indeterminate; key \u001b[2J
 settle 25s (usually at most 30s)
 final 46s, read 3 of 9 keys
 `

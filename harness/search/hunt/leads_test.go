@@ -18,8 +18,8 @@ func TestLeadGetsOneTrial(t *testing.T) {
 	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
 	paused.Evidence.Injected = time.Second
 	for kind, want := range map[string]string{
-		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
-		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
+		harness.LeadShortOutage: "register+delete under pause=all, to follow up an observation",
+		harness.LeadLoggedError: "register+delete under pause=all, to follow up an observation",
 	} {
 		p := newTestPlanner(testOffer(true), engine.Test{Rate: 1}, 0, persistentState{})
 		lead := harness.Lead{Kind: kind, At: 2 * time.Second}

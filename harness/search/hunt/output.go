@@ -54,7 +54,7 @@ func (h *Hunt) printRun(a *attempt, e logEntry, before []result.Group) {
 
 	for _, l := range h.log.Part.Tally.Leads {
 		if slices.Contains(e.Summary.Record.Followed, l.Name) {
-			h.Progressf("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
+			h.Progressf("  the observation of seed %d was followed up: %s", l.Seed, l.Outcome)
 		}
 	}
 }

@@ -224,7 +224,7 @@ func (r round) describe(workload string) string {
 			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
 		}
 	case forLead:
-		text += ", for a lead"
+		text += ", to follow up an observation"
 	case forOldFailure:
 		text += ", which repeats " + r.About
 	case forComparison:

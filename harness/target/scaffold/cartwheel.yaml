@@ -20,7 +20,7 @@ direct: true               # the client may get a container's address in place o
 # notice: 5s               # how long nodes take to detect that another one is gone
 # settle: 30s              # how long they may take to converge after the last fault
 
-# Further guarantees to check. Each needs the client functions that are named beside it.
+# Further claims to check. Each needs the client functions that are named beside it.
 # replication: {n: 3, w: 2, sloppy: false, converges: true}   # get-local, owners
 # listings: {promises: eventual, ordered: true}               # scan
 # ttl-granularity: 1s                                         # put-ttl

@@ -26,7 +26,7 @@ func (p *project) renderTargetFile(ctx context.Context, client []targetField) (s
 	}
 
 	model := unfilledField("promises",
-		"the store's guarantee, such as linearizable, quorum or eventual; see docs/guides/YOUR-STORE.md")
+		"the consistency model, such as linearizable, quorum or eventual; see docs/guides/YOUR-STORE.md")
 	if p.keepsSiblings {
 		model = guessedField("promises", "siblings", "the API has contexts; see docs/guides/YOUR-STORE.md")
 	}

@@ -110,12 +110,12 @@ func combine(presumed, proven harness.Finding, evidence *evidence) harness.Findi
 
 	if isProven {
 		proven.Warnings = append(slices.Clip(proven.Warnings),
-			"further violations depend on a doubtful answer. "+strings.Join(question, " "))
+			"further violations depend on an ambiguous answer. "+strings.Join(question, " "))
 	} else {
 		proven = presumed
 		proven.Anomalies = slices.Clone(presumed.Anomalies)
 		proven.Verdict, proven.Doubt = harness.Unknown, doubt.DoubtfulAnswer
-		proven.Summary = "if the doubtful answers mean what cartwheel has guessed, " + label.DescribeViolation(presumed)
+		proven.Summary = "if the ambiguous answers mean what cartwheel has guessed, " + label.DescribeViolation(presumed)
 	}
 
 	proven.Presumed = &presumed

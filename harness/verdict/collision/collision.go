@@ -143,7 +143,7 @@ func (k clockedKey) explain(lost, rival *index.Write, read *index.Answer, s scop
 
 	if s == perKey {
 		a.Story = append(a.Story, "Puts through different nodes collide too. If the store is meant to keep "+
-			"only the last write, it does not promise siblings.")
+			"only the last write, it does not claim siblings.")
 	}
 	return a
 }

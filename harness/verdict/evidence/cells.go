@@ -96,7 +96,7 @@ func (b builder) describeResult(inv, done harness.Op) string {
 	case done.Kind == harness.Fail:
 		return "failed" + story.With(": ", done.Error)
 	case done.Kind != harness.OK:
-		return "unknown" + story.With(": ", done.Error)
+		return "indeterminate" + story.With(": ", done.Error)
 	case !inv.Changes():
 		return b.describeResponse(done) + token
 	case len(done.Siblings) > 0 || len(done.Result) > 0:

@@ -87,7 +87,7 @@ func measureUndecidedChecks(res harness.Result) (all []Measurement) {
 			reasons = []string{f.Summary}
 		}
 
-		m := MeasureUndecidedCheck(res, label.Checker(label.OwnChecker(f)), reasons...)
+		m := MeasureUndecidedCheck(res, label.StoredChecker(label.OwnChecker(f)), reasons...)
 		m.Checker, m.Workload = f.Checker, workloadOf(res.Plan, f, "")
 		all = append(all, m)
 	}

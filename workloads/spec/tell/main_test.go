@@ -85,7 +85,7 @@ func TestControlsRunLastAndTheSummaryNamesTheJobsPage(t *testing.T) {
 	order := regexp.MustCompile(`(?s)ran \^one a .*ran \^two a .*weak\$\n.*weak\$\n`)
 	const end = `
 Ran 4 of 4 specs: 4 passed, 0 failed.
-The checkers found no violation in 2 runs, and detected the expected one in 2 controls.
+The checkers found no violation in 2 runs, and detected 2 expected failures.
 Open the report:      results/index.html
 Test your own store:  make install, then in its repository: cartwheel init
 `
@@ -200,7 +200,7 @@ func TestCommandFailsIfNoSpecStartsARun(t *testing.T) {
 
 func TestSummaryCountsEveryRunOfASpec(t *testing.T) {
 	got, err := runCommand(t.Context(), t, "row a valid unknown; row b valid valid; row c valid valid")
-	want := "no violation in 3 runs, and detected the expected one in 2 controls. " +
+	want := "no violation in 3 runs, and detected 2 expected failures. " +
 		"The specs have passed despite 1 other run that was not valid."
 	if err != nil || !strings.Contains(got, want) {
 		t.Errorf("got %v, want %q in:\n%s", err, want, got)

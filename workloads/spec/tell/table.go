@@ -96,7 +96,7 @@ func summarizeRuns(rows []tableRow) string {
 	}
 	text := "The checkers found no violation in " + story.Count(verdicts["valid"], "run", "runs")
 	if n := verdicts["expected failure"]; n > 0 {
-		text += ", and detected the expected one in " + story.Count(n, "control", "controls")
+		text += ", and detected " + story.Count(n, "expected failure", "expected failures")
 	}
 	if n := verdicts["unknown"] + verdicts["invalid"]; n > 0 {
 		others := story.Count(n, "other run that was", "other runs that were")

@@ -200,9 +200,9 @@ func (p huntPage) leadLines() (open, followed []string) {
 		}
 		if l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name) {
 			l.Text += story.With("; result: ", l.Outcome)
-			followed = append(followed, fmt.Sprintf("lead of seed %d, followed up: %s", l.Seed, l.Text))
+			followed = append(followed, fmt.Sprintf("suspicious in seed %d, followed up: %s", l.Seed, l.Text))
 		} else {
-			open = append(open, fmt.Sprintf("open lead of seed %d: %s", l.Seed, l.Text))
+			open = append(open, fmt.Sprintf("suspicious in seed %d, not followed up: %s", l.Seed, l.Text))
 		}
 	}
 	return open, followed
@@ -214,7 +214,8 @@ func (p huntPage) openLeadsClause() string {
 	if len(open) == 0 {
 		return ""
 	}
-	return "; " + report.FormatCount(len(open), "lead is", "leads are") + " still open"
+	return "; " + report.FormatCount(len(open), "suspicious observation is", "suspicious observations are") +
+		" still open"
 }
 
 // A huntTimeRow is a row of the table of a hunt's time.

@@ -151,8 +151,8 @@ func TestValidHuntNamesItsOpenLeads(t *testing.T) {
 	r.Tally.Leads = []result.Lead{{Name: "slow", Text: "n1 was slow"}, {Name: "lost", Text: "n2 lost a write"}}
 
 	r.Tally.Followed = []string{"slow"}
-	expectInOrder(t, r, "no failure of db was found in 2 runs; 1 lead is still open",
-		"open lead of seed 0: n2 lost a write")
+	expectInOrder(t, r, "no failure of db was found in 2 runs; 1 suspicious observation is still open",
+		"suspicious in seed 0, not followed up: n2 lost a write")
 
 	r.Tally.Followed = []string{"slow", "lost"}
 	expectNowhere(t, r, "still open")

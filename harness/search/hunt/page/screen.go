@@ -68,7 +68,7 @@ func Screen(r result.Result) report.Screen {
 func (p huntPage) recurringErrorLines() (lines []string) {
 	for _, l := range p.Tally.Leads {
 		if strings.HasPrefix(l.Name, harness.LeadRecurringError+" ") && l.Run != "" {
-			lines = append(lines, fmt.Sprintf("lead of seed %d: %s", l.Seed, l.Text))
+			lines = append(lines, fmt.Sprintf("suspicious in seed %d: %s", l.Seed, l.Text))
 		}
 	}
 	return lines

@@ -32,7 +32,7 @@ func folderWithParts(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) str
 
 func TestAnySplitGivesTheSameGroups(t *testing.T) {
 	want := []string{
-		"invalid: durability: lost write, 19 from 8",
+		`invalid: "no lost writes": lost write, 19 from 8`,
 		"shape 0, 10 of 19 from 8",
 		"shape 1, 9 of 19 from 13",
 		"crashed: panic: index # ? in store/ring.(*Ring).Owner, 10 from 7",
