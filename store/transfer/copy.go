@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// segmentsPerLeafRead is the number of differing segments whose leaves are read together.
-	segmentsPerLeafRead = 16
+	// segmentsPerLeafRead is the number of differing segments whose leaves are read together. Their
+	// records share round trips and a sync, and with a million keys a segment has only about one.
+	segmentsPerLeafRead = 256
 	// copyPassesMax is how often a partition is compared with one owner at most. Later differences
 	// come from current writes, which also reach this node directly.
 	copyPassesMax = 4

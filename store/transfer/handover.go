@@ -200,7 +200,7 @@ func (t *Transfers) localSegments(p ring.Partition) (segments []merkle.Segment) 
 	return segments
 }
 
-// dropPartition deletes the records of a partition, a few segments at a time.
+// dropPartition deletes the records of a partition, some segments at a time.
 func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 	dropped := 0
 	for chunk := range slices.Chunk(t.localSegments(p), min(segmentsPerLeafRead, t.opts.Page)) {
