@@ -290,6 +290,11 @@ bench/peer: build ## compare the reference store with etcd, each on three local 
 	@CARTWHEEL_BENCH_PEER=$(daemon) CARTWHEEL_BENCH_TIME=$(or $(TIME),5s) \
 		$(scripts)/bench.sh --etcd ./harness/lab/bench TestBenchPeer $(unlimited)
 
+.PHONY: bench/scale
+bench/scale: build ## measure a join, a leave and a rolling restart of five nodes with KEYS keys
+	@CARTWHEEL_BENCH_SCALE=$(daemon) CARTWHEEL_BENCH_KEYS=$(or $(KEYS),1000000) \
+		$(scripts)/bench.sh ./harness/lab/bench TestBenchScale $(unlimited)
+
 .PHONY: bench/client
 bench/client: go ## measure the throughput of client programs in Go and Python
 	@CARTWHEEL_BENCH_CLIENT=$(or $(TIME),5s) \

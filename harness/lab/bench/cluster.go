@@ -32,6 +32,8 @@ type Cluster struct {
 	daemons   []*exec.Cmd
 	env       []string // environment of the nodes, without GOMAXPROCS
 	pinned    bool     // each node is pinned to its own CPUs
+	// CPU time of the processes that Stop has ended
+	stoppedCPU time.Duration
 }
 
 // StartCluster starts the nodes with their data and logs below dir, and with additional flags. It
@@ -61,26 +63,36 @@ func StartUntuned(ctx context.Context, binary, dir string, nodes int, flags ...s
 
 // newCluster chooses the addresses and command lines of the nodes.
 func newCluster(binary, dir string, nodes int, flags []string) (*Cluster, error) {
-	c := &Cluster{daemons: make([]*exec.Cmd, nodes), env: os.Environ()}
+	c := &Cluster{env: os.Environ()}
 	var members []string
 	for i := range nodes {
-		address, err := freeAddress()
-		if err != nil {
+		if err := c.addNode(binary, dir, flags...); err != nil {
 			return nil, err
 		}
-		c.Addresses = append(c.Addresses, address)
-		members = append(members, fmt.Sprintf("n%d=%s", i+1, address))
+		members = append(members, fmt.Sprintf("n%d=%s", i+1, c.Addresses[i]))
 	}
 
-	for i, address := range c.Addresses {
-		own := filepath.Join(dir, fmt.Sprintf("n%d", i+1))
-		c.dirs = append(c.dirs, own)
-		c.args = append(c.args, append([]string{
-			binary, "--id", fmt.Sprintf("n%d", i+1), "--listen", address, "--members",
-			strings.Join(members, ","), "--log-level", "warn", "--data", filepath.Join(own, "data"),
-		}, flags...))
+	for i := range c.args {
+		c.args[i] = append(c.args[i], "--members", strings.Join(members, ","))
 	}
 	return c, nil
+}
+
+// addNode chooses the address and the command line of one more node, and does not start it.
+func (c *Cluster) addNode(binary, dir string, flags ...string) error {
+	address, err := freeAddress()
+	if err != nil {
+		return err
+	}
+
+	id := fmt.Sprintf("n%d", len(c.daemons)+1)
+	c.Addresses = append(c.Addresses, address)
+	c.dirs = append(c.dirs, filepath.Join(dir, id))
+	c.daemons = append(c.daemons, nil)
+	c.args = append(c.args, append([]string{
+		binary, "--id", id, "--listen", address, "--log-level", "warn", "--data", filepath.Join(dir, id, "data"),
+	}, flags...))
+	return nil
 }
 
 // startAll starts all nodes and returns when they serve requests. After an error none is running.
@@ -133,7 +145,9 @@ func (c *Cluster) cpusOf(node int) []int { return cpusForProcess(allowedCPUs(), 
 func (c *Cluster) Stop(node int) error {
 	d := c.daemons[node]
 	c.daemons[node] = nil
-	return errors.Join(d.Process.Signal(syscall.SIGTERM), d.Wait())
+	err := errors.Join(d.Process.Signal(syscall.SIGTERM), d.Wait())
+	c.stoppedCPU += d.ProcessState.UserTime() + d.ProcessState.SystemTime()
+	return err
 }
 
 // Start starts a stopped node again and returns when it serves requests.
@@ -167,8 +181,9 @@ func waitUntilServing(ctx context.Context, address string) (err error) {
 }
 
 // CPU returns the CPU time that all nodes have used.
-func (c *Cluster) CPU() (sum time.Duration, err error) {
-	for _, d := range c.daemons {
+func (c *Cluster) CPU() (time.Duration, error) {
+	sum := c.stoppedCPU
+	for _, d := range c.runningDaemons() {
 		stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", d.Process.Pid))
 		if err != nil {
 			return 0, fmt.Errorf("processor time of a daemon: %w", err)
@@ -199,9 +214,13 @@ func parseCPUTime(stat []byte) (sum time.Duration, err error) {
 	return sum, nil
 }
 
+func (c *Cluster) runningDaemons() []*exec.Cmd {
+	return slices.DeleteFunc(slices.Clone(c.daemons), func(d *exec.Cmd) bool { return d == nil })
+}
+
 // Close ends all nodes and waits for them.
 func (c *Cluster) Close() (err error) {
-	running := slices.DeleteFunc(slices.Clone(c.daemons), func(d *exec.Cmd) bool { return d == nil })
+	running := c.runningDaemons()
 	for _, d := range running {
 		err = errors.Join(err, d.Process.Signal(syscall.SIGTERM))
 	}
