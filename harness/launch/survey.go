@@ -37,10 +37,9 @@ type Offer struct {
 	UnsupportedFaults, UnsupportedWorkloads []string
 
 	// EpisodeWorkloads are the store's workloads that have episodes, the one with most functions first.
-	// DataNodes counts the nodes among which an episode chooses.
+	// DataNodes are the nodes among which an episode chooses.
 	EpisodeWorkloads []string
-	DataNodes        int
-	DataNodeNames    []harness.NodeID
+	DataNodes        []harness.NodeID
 
 	// Traits says how the workloads can be varied, by name.
 	Traits map[string]Traits
@@ -130,8 +129,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.TimeLimits.Notice
 	o.TimeLimits, o.Repairs = p.Options.Workload.Terms.TimeLimits, p.Options.Workload.UnconvergedKeys != nil
 	o.Availability = p.Options.Workload.Terms.Availability
-	o.DataNodeNames = episode.DataNodes(p.Nodes, p.Layout)
-	o.EpisodeWorkloads, o.DataNodes = info.ScriptWorkloads, len(o.DataNodeNames)
+	o.EpisodeWorkloads, o.DataNodes = info.ScriptWorkloads, episode.DataNodes(p.Nodes, p.Layout)
 	o.Programs, o.Diskless = thirdparty.IsProgram(p.store.Protocol), p.store.Diskless
 	o.CanAlternateFaults, o.Events = info.Recovery == runner.Observed, p.store.Crashes.Events
 

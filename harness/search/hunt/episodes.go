@@ -49,7 +49,7 @@ func (p *planner) selectPossibleEpisodes() []episode.Episode {
 		return nil
 	}
 
-	candidates := episode.All(p.offer.DataNodes)
+	candidates := episode.All(len(p.offer.DataNodes))
 	if named, err := episode.Find(user.Episode); err == nil && len(candidates) > 0 {
 		candidates = []episode.Episode{named}
 	}

@@ -18,7 +18,7 @@ import (
 // plannerWithEpisodes returns the planner of a store that has episodes on five nodes.
 func plannerWithEpisodes(user engine.Test, earlier persistentState) *planner {
 	o := sampleStores()["ring"]
-	o.EpisodeWorkloads, o.DataNodes = []string{"scan", "delete", "register"}, 5
+	o.EpisodeWorkloads, o.DataNodes = []string{"scan", "delete", "register"}, engine.NodeNames(5)
 	return newTestPlanner(o, user, 0, earlier)
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/redundancy"
-	"cartwheel/harness/engine"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/interrupt"
 	"cartwheel/nemesis/episode"
@@ -38,7 +37,7 @@ const (
 
 // redundancyEpisode returns the check for which the hunt has the faults.
 func (p *planner) redundancyEpisode() (e episode.Episode, ok bool) {
-	isWanted := p.offer.StartsNodes && p.offer.DataNodes >= episode.NodesMin && p.episodeWorkload() != "" &&
+	isWanted := p.offer.StartsNodes && len(p.offer.DataNodes) >= episode.NodesMin && p.episodeWorkload() != "" &&
 		p.offer.Availability != noAvailability
 	for _, name := range []string{episode.Redundancy, episode.RedundancyWithoutRestart} {
 		e, _ = episode.Find(name)
@@ -77,8 +76,8 @@ func (p *planner) redundancyWorkload() string {
 
 // toleranceOf returns what is known of the clusters on which a check runs.
 func (h *Hunt) toleranceOf(check round) tolerance {
-	nodes := engine.NodeNames(h.offer.DataNodes)
-	if !check.isOnSmallestCluster(h.offer) && redundancy.IsClaimed(h.offer.Availability, nodes, harness.Layout{}) {
+	isClaimed := redundancy.IsClaimed(h.offer.Availability, h.offer.DataNodes, harness.Layout{})
+	if isClaimed && !check.isOnSmallestCluster(h.offer) {
 		return toleranceClaimed
 	}
 	return h.tolerances[check.clusterShape()]

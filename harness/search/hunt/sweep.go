@@ -196,7 +196,7 @@ func (p *planner) nodesToKillInTurn() []harness.NodeID {
 	if !p.offer.Diskless || p.runsOnlyEpisodes() || !slices.Contains(expandFaultChoices(p.offer.Faults), killOne) {
 		return nil
 	}
-	return filter(p.offer.DataNodeNames, func(n harness.NodeID) bool {
+	return filter(p.offer.DataNodes, func(n harness.NodeID) bool {
 		row := result.SituationRowName(killSituation(n))
 		return !slices.ContainsFunc(p.log, func(e *logEntry) bool {
 			return e.Summary != nil && slices.Contains(e.Summary.Tried, row)

@@ -116,10 +116,10 @@ func TestNoEpisodeTakesTheTimeOfASetting(t *testing.T) {
 func TestSweepKillsEachNodeOfADisklessStore(t *testing.T) {
 	p := plannerWithEpisodes(engine.Test{}, persistentState{})
 	p.part.Plan.Budget = 3 * time.Minute
-	p.offer.Diskless, p.offer.DataNodeNames = true, engine.NodeNames(3)
+	p.offer.Diskless, p.offer.DataNodes = true, engine.NodeNames(3)
 
 	rounds := p.passRoundsUntil(forever, 10*time.Second)
-	for _, n := range p.offer.DataNodeNames {
+	for _, n := range p.offer.DataNodes {
 		if !slices.ContainsFunc(rounds, func(r round) bool { return r.Nemesis == "kill="+string(n) }) {
 			t.Errorf("none of %d rounds kills %s", len(rounds), n)
 		}
