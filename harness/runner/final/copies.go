@@ -94,7 +94,9 @@ func (f *keyReader) likelyStaleKeysFirst() ([]string, error) {
 	for op := range h.Lines() {
 		isActive := func(w timeline.Window) bool { return w.Begun <= op.Time && op.Time <= w.To }
 		if op.Process >= 0 && op.Changes() && (op.Kind == harness.Info || slices.ContainsFunc(faults, isActive)) {
-			mayBeStale[strings.Clone(op.Key)] = true
+			for _, key := range op.AllKeys() {
+				mayBeStale[strings.Clone(key)] = true
+			}
 		}
 	}
 
