@@ -74,17 +74,20 @@ func excuseLossOfAllCopies(res harness.Result) {
 // excuseEffectsOfFailedFaults excuses what follows an injection or a heal that has failed midway.
 // Its nodes may be in any state, which may show through any other node, but not as a crash there.
 func excuseEffectsOfFailedFaults(res harness.Result, h *batch.History) {
-	for _, r := range res.Faults {
-		if r.Evidence.FailedAt == 0 {
-			continue
-		}
+	failed := slices.DeleteFunc(slices.Clone(res.Faults), func(r harness.FaultRecord) bool {
+		return r.Evidence.FailedAt == 0
+	})
+	if len(failed) == 0 {
+		return
+	}
 
-		lines := h.Excerpt(res.Findings...)
-		spans, nodes := operationSpans(lines), make(map[int]harness.NodeID)
-		for _, op := range lines {
-			nodes[op.Index] = op.Node
-		}
+	lines := h.Excerpt(res.Findings...)
+	spans, nodes := operationSpans(lines), make(map[int]harness.NodeID)
+	for _, op := range lines {
+		nodes[op.Index] = op.Node
+	}
 
+	for _, r := range failed {
 		why := fmt.Sprintf("cartwheel has failed in fault %s (%s)", r.Fault.ID, story.Fault(r.Fault))
 		for i, f := range res.Findings {
 			follows := func(line int) bool {

@@ -124,9 +124,7 @@ func suggestsMissingSync(f harness.Finding, whole *batch.History) bool {
 }
 
 func haveSameAnswer(a, b harness.Op) bool {
-	isNew := func(s harness.Sibling) bool { return !slices.Contains(a.Siblings, s) }
-	return len(a.Siblings) == len(b.Siblings) && !slices.ContainsFunc(b.Siblings, isNew) &&
-		slices.Equal(a.Result, b.Result)
+	return harness.SiblingSet(a.Siblings) == harness.SiblingSet(b.Siblings) && slices.Equal(a.Result, b.Result)
 }
 
 // doubtLateConvergence qualifies a valid finding of convergence if keys have converged only after
