@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/script"
@@ -83,6 +84,10 @@ var copyAnomalyTexts = []struct{ kind, one, many, text, advice string }{
 	{
 		replica.CopyWentBack, "local copy", "local copies", "went back or vanished without a crash",
 		"if a replica should keep what it has shown, state replication in the target file",
+	},
+	{
+		causality.FailedVisible, "local copy", "local copies", "showed a write that had failed",
+		"to see whether clients get such writes too, pass --workload unique",
 	},
 	{ConflictingOwners, "key", "keys", "had different owners according to different nodes", ""},
 	{TooFewZones, "key", "keys", "had replicas in too few zones", ""},
@@ -185,6 +190,9 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 			c.markIfLostAtEnd(k)
 			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
 				c.checkSuccessiveReads(k, n)
+				if slices.ContainsFunc(k.copies[n], k.showsFailedWrite) {
+					c.unclaimed[causality.FailedVisible]++
+				}
 			}
 		}
 		c.reportLosses()
@@ -197,6 +205,15 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 		}
 	}
 	return c
+}
+
+// showsFailedWrite reports whether a copy shows a write that had failed before the read. No claim
+// forbids that, because a store may hide such a write from clients until it has rolled it back.
+func (k *sampledKey) showsFailedWrite(read *operation) bool {
+	return slices.ContainsFunc(read.shown, func(value string) bool {
+		at, hasFailed := k.failedAt[value]
+		return hasFailed && at < read.inv.Time && k.byValue[value] == nil
+	})
 }
 
 // hadCrash reports whether a fault killed a node that then had to keep its copies. A crash during a

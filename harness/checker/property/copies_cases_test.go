@@ -16,7 +16,8 @@ import (
 
 // copyHistory returns the history of one key on four nodes. Its steps are 200 ms apart:
 //
-//	put:a  put?:a  ttl:a  delete   writes: acknowledged, indeterminate, with a TTL of 1 s
+//	put:a  put?:a  put!:a          puts: acknowledged, indeterminate, failed
+//	ttl:a  delete                  a put with a TTL of 1 s, and a delete
 //	add:2  add?:2                  adds to a counter
 //	n1=a,b  n1=  n1=?              a local copy; the last could not be read
 //	owners:n1,n2                   an answer to owners
@@ -50,6 +51,8 @@ func copyHistory(script string) (h []harness.Op) {
 			continue
 		case word == "put?":
 			outcome = harness.Info
+		case word == "put!":
+			outcome = harness.Fail
 		case word == "add", word == "add?":
 			op.F, op.Element, op.Value = harness.Add, argument, ""
 			if word == "add?" {
@@ -243,6 +246,23 @@ func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
 	}
 }
 
+func TestCopyOfFailedWriteCausesAWarning(t *testing.T) {
+	terms := addClaims(harness.Terms{Model: harness.EventuallyOne}, "n")
+	for script, want := range map[string]bool{
+		"put:a put!:b n1=b n1=b": true,
+		"put:a put!:b n1=a":      false,
+		"put:a put?:b n1=b":      false,
+		"put:a put!:a n1=a":      false,
+	} {
+		f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory(script))
+		got := strings.Contains(strings.Join(f.Warnings, "\n"), "1 local copy showed a write that had failed")
+		if got != want || f.Verdict == harness.Invalid {
+			t.Errorf("%s: got %s with the warnings %q, want no violation, and a warning: %t",
+				script, f.Verdict, f.Warnings, want)
+		}
+	}
+}
+
 func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 	terms := harness.Terms{Model: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
 	terms.Replication = harness.Replication{N: 2, Zones: 3} // there are only two
@@ -288,6 +308,7 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 		{"N = 4", 4, 0, "put:a +disk:n4 -disk:n4 quiet n1=a n2=a n3=a n4=", everywhere},
 		{"W = 2", 3, 2, "put?:a n1=a delete n1= n4=", "put?:a n1=a delete n1= n2= n4="},
 		{"no replica rollbacks", 4, 0, "put:a n1=a n2= n2=", "put:a n1=a n1=a"},
+		{"no replica rollbacks", 4, 0, "put:a delete n1= n1=a", "put:a n1=a delete n1= n1="},
 		{"durable replicas", 4, 0, "put:a n1=a n2= +power:n2 -power:n2 n2=", "put:a n2=a +power:n2 -power:n2 n2=a"},
 		{"known owners", 3, 0, "put:a quiet n1=a n2=a n3=a n4= owners:n1,n2,n3", ""},
 	} {

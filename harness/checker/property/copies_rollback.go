@@ -62,7 +62,7 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 		count.Exempt("across a fault script, a change of members or damage to a disk")
 		return false
 	case !c.staysOwner(k, held, now, restarts != nil):
-		count.Exempt("on a node that is not known to own the key")
+		count.Exempt("on a node that may not own the key")
 		return false
 	}
 
@@ -79,6 +79,8 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 		if restarts == nil {
 			k.firstRollbackAt, c.undoesWrites = min(k.firstRollbackAt, now.end), true
 		}
+	case isEmptyCopy(held) && len(seen) == 0:
+		// The node may lack the put as well as the delete, and may rightly get the put first.
 	case k.showsAckedWrite(held):
 		count.Pass()
 	}

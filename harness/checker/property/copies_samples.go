@@ -58,6 +58,7 @@ type copySamples struct {
 // the final reads.
 type sampledKey struct {
 	*keyHistory
+	failedAt    map[string]time.Duration        // by value: when its write failed; keyHistory has no such writes
 	copies      map[harness.NodeID][]*operation // successful reads, in order
 	failedReads []*operation                    // of copies
 	// readsAfterLoad has each node's last attempt to read its copy between the end of the load and
@@ -203,6 +204,7 @@ func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
 		keyHistory:      &keyHistory{name: name, typ: t, byValue: make(map[string]*operation)},
 		copies:          make(map[harness.NodeID][]*operation),
 		readsAfterLoad:  make(map[harness.NodeID]*operation),
+		failedAt:        make(map[string]time.Duration),
 		addTotalsCache:  make(map[*operation]addTotals),
 		firstRollbackAt: timeline.Forever,
 	}
@@ -216,7 +218,11 @@ func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
 				o.outcome = harness.Fail
 			}
 			k.addFinalRead(o)
-		case !o.isWrite() || o.outcome == harness.Fail:
+		case !o.isWrite():
+		case o.outcome == harness.Fail:
+			if o.decode(t) == nil && o.value != "" {
+				k.failedAt[o.value] = o.done.Time
+			}
 		case o.decode(t) != nil:
 			return nil
 		default:

@@ -22,11 +22,11 @@ func PhantomsChecker(t Type, doubles bool) harness.Checker {
 }
 
 // WithPhantomCheck wraps a checker of registers. If that checker finds a violation, the wrapper
-// also reports the reads of values that nobody wrote. Corruption then has its own kind of anomaly,
-// so a lost write that is listed as a known failure cannot hide it.
+// also reports the reads of values that nobody wrote, or whose write had failed. These then have
+// their own kinds of anomaly, so a lost write that is listed as a known failure cannot hide them.
 func WithPhantomCheck(c harness.Checker) harness.Checker {
 	p := newPhantomCheck(Register, false)
-	p.onlyUnwritten = true
+	p.onlyUnwrittenOrFailed = true
 	phantoms := newPerKeyChecker("", Register, p.check)
 	return batch.Wrap(c, func(ctx context.Context, c harness.Checker, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, c, h)
@@ -50,7 +50,7 @@ func newPhantomCheck(t Type, doubles bool) phantomCheck {
 }
 
 type phantomCheck struct {
-	mayApplyTwice, onlyUnwritten          bool
+	mayApplyTwice, onlyUnwrittenOrFailed  bool
 	unwritten, failed, future, duplicated string // kinds of anomalies
 }
 
@@ -59,7 +59,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 		p.duplicated, datatype.ImpossibleCount, IgnoredCondition)
 	reads := 0
 	for k := range keys {
-		if !p.onlyUnwritten {
+		if !p.onlyUnwrittenOrFailed {
 			k.findIgnoredConditions(found)
 		}
 
@@ -79,7 +79,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 					why = fmt.Sprintf("although the adds allow only counts from %d to %d", least, most)
 				}
 			}
-			if kind == "" || p.onlyUnwritten && kind != p.unwritten {
+			if kind == "" || p.onlyUnwrittenOrFailed && kind != p.unwritten && kind != p.failed {
 				continue
 			}
 

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/register"
 )
 
 // sequentialHistory is a history of operations that do not overlap.
@@ -30,6 +31,19 @@ func (h *sequentialHistory) do(f, key, value string) {
 			op.Siblings = []harness.Sibling{{Value: value}}
 		}
 		*h = append(*h, op)
+	}
+}
+
+func TestFailedWriteHasItsOwnNameUnderLinearizability(t *testing.T) {
+	var h sequentialHistory
+	h.do(harness.Put, "k", "refused")
+	h[1].Kind = harness.Fail
+	h.do(harness.Get, "k", "refused")
+
+	f := property.WithPhantomCheck(register.Register()).Check(t.Context(), h)
+	showsPut := func(a harness.Anomaly) bool { return a.Kind == "failed-visible" && slices.Contains(a.Ops, 1) }
+	if !slices.ContainsFunc(f.Anomalies, showsPut) {
+		t.Errorf("got %+v, want failed-visible with the failed put", f.Anomalies)
 	}
 }
 

@@ -160,7 +160,8 @@ var moderateKinds = []Kind{
 	{
 		ID: "failed-visible", Name: "read(s) of a failed write",
 		section: readsSection,
-		meaning: "A read returned the value of a write that had been reported as definitely failed.",
+		meaning: "A read returned the value of a write that had been reported as definitely failed. " +
+			"Under the model `linearizable`, the key may also be reported as `not-linearizable`.",
 	},
 	{
 		ID: "false-sibling", Name: "false sibling(s)",

@@ -53,6 +53,7 @@ var consequenceRules = []consequenceRule{
 	// A version that outlives its successor brings back what the successor has removed.
 	{causes: "false-sibling", effects: "resurrected returned-element"},
 	{causes: "phantom", effects: "phantom-element unexplained-element impossible-count not-linearizable"},
+	{causes: "failed-visible", effects: "not-linearizable"},
 }
 
 func (r consequenceRule) links(in, effect Instance) bool {
