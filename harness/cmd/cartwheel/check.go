@@ -70,9 +70,12 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			}
 
 			promise, _ := harness.ParseConsistencyModel(m.Isolation)
-			if m.Model == "" && (m.Isolation != "" && !promise.HasQuorum() || m.Total != nil || m.Overdrafts) {
-				return fmt.Errorf("%w: --promises, --total and --allow-negative-balances need --model; "+
-					"a stored run takes only --promises quorum", errUsage)
+			if m.Model == "" && m.Isolation != "" && !promise.HasQuorum() {
+				return fmt.Errorf("%w: a stored run takes only --promises quorum; for another consistency "+
+					"model, repeat the run with it, or pass --model", errUsage)
+			}
+			if m.Model == "" && (m.Total != nil || m.Overdrafts) {
+				return fmt.Errorf("%w: --total and --allow-negative-balances need --model", errUsage)
 			}
 			if m.Model != "" {
 				m.Budget, m.reportDir = budget, page

@@ -53,7 +53,7 @@ func formatProgress(p runner.Progress, faults []string) (line string, block []st
 	if p.Phase == harness.Load {
 		clock += " of " + total.Round(time.Second).String()
 	} else if p.Remaining > 0 { // slow reads can outlast the limit of their phase
-		clock += " (usually at most " + total.Round(time.Second).String() + ")"
+		clock += " (limit " + total.Round(time.Second).String() + ")"
 	}
 
 	full := min(cells, int(cells*p.Elapsed/max(total, 1)))

@@ -56,7 +56,7 @@ func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 indeterminate; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
 load 20s of 30s, healing f1, 90 ok, 8 failed, 2 indeterminate; key \u001b[2J
-settle 25s (usually at most 30s)
+settle 25s (limit 30s)
 final 46s, read 3 of 9 keys
 `
 	if buf.String() != want {

@@ -15,7 +15,7 @@ import (
 
 // withDescriptionRules adds the rules for a client that the target file describes.
 func (t *clientTester) withDescriptionRules(all []rule) []rule {
-	all = slices.Insert(all, 0, rule{"has no impossible condition", []string{harness.Get}, checkWarnings})
+	all = slices.Insert(all, 0, rule{"describes only possible answers", []string{harness.Get}, checkWarnings})
 	if len(t.hello.Nodes) > 1 {
 		all = append(all, rule{
 			"reads a key that several nodes have written", []string{harness.Get, harness.Put}, checkProvokedSiblings,

@@ -56,7 +56,7 @@ func TestDescribedClientGetsEachCauseOnce(t *testing.T) {
 		want     string
 	}{
 		"correct":             {last, nil, ""},
-		"a useless condition": {last, []error{errors.New("never")}, "has no impossible condition: the client, "},
+		"a useless condition": {last, []error{errors.New("never")}, "describes only possible answers: the client, "},
 		"overlooked siblings": {overlooksSiblings, nil, "reads a key that several nodes have written: the client or the store, "},
 		"no value":            {func(siblings) siblings { return nil }, nil, putRule + ": the client or the store, "},
 		"a dropped overwrite": {

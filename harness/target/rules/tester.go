@@ -121,9 +121,12 @@ func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harne
 	if err == nil || isProtocolError || errors.Is(err, harness.ErrOtherValue) {
 		return got, err
 	}
-	kind := harness.Complete(op, err).Kind
+	outcome := "was indeterminate"
+	if harness.Complete(op, err).Kind == harness.Fail {
+		outcome = "failed"
+	}
 	violation := violationf("answer ok if the store applied it; otherwise read the store's log",
-		"the %s on a healthy store was answered %s: %s", op.F, kind, plaintext.Truncate(err.Error(), errorLengthMax))
+		"the %s on a healthy store %s: %s", op.F, outcome, plaintext.Truncate(err.Error(), errorLengthMax))
 	return got, failedOpError{blamedError{violation, causeOfFailedOp(err)}, harness.Definite(err)}
 }
 

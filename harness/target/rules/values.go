@@ -99,7 +99,7 @@ func checkPutKeepsUnseenValue(ctx context.Context, t *clientTester) error {
 	case errors.As(err, &e) && e.definite:
 		want = []string{unseen}
 	case errors.As(err, &e):
-		return skipError(put + " was answered info. If the store has refused it as " +
+		return skipError(put + " was indeterminate. If the store has refused it as " +
 			"obsolete before any replica took it, answer fail")
 	case err != nil:
 		return err
