@@ -79,6 +79,9 @@ func (f attachFixture) containerStates(names []string, first string) map[string]
 }
 
 func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a rare case of attached containers")
+	}
 	f := newAttachFixture(t)
 	var err error
 	if f.factory.hostImage, err = HostImage(t.Context(), "", logger(t)); err != nil {

@@ -196,6 +196,9 @@ func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 // Two nodes restart with each other's addresses. Blocked links must follow the nodes, and clients
 // must reach them at their new published ports.
 func TestPartitionsFollowNodesThatSwapAddresses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a rare case of attached containers")
+	}
 	t.Parallel()
 	f := newAttachFixture(t)
 	names := f.startContainers(3, func(i int, s *containerSpec) {
@@ -383,6 +386,9 @@ func mustProbe(t *testing.T, a *Attached, links ...harness.Link) map[harness.Lin
 
 // Containers have link-local addresses on a network without IPv6, if their owner enables it.
 func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a rare case of attached containers")
+	}
 	f := newAttachFixture(t)
 	if _, err := os.Stat("/proc/net/if_inet6"); err != nil {
 		t.Skip("this kernel has no IPv6")
@@ -419,6 +425,9 @@ func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
 
 // A node that exits just after its start must not count as restored.
 func TestStopReportsAnAttachedNodeThatStaysDown(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a rare case of attached containers")
+	}
 	f := newAttachFixture(t)
 	names := f.startContainers(2, func(_ int, s *containerSpec) { s.config.Env = []string{"LIVES=1"} })
 	ctx := t.Context()

@@ -80,6 +80,9 @@ func countPacketsByPort(packets [][]byte, port uint16) (of, others int) {
 }
 
 func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a capture decides no verdict")
+	}
 	t.Parallel()
 	needEngine(t)
 	run := runName(t)

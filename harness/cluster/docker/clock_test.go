@@ -108,6 +108,9 @@ func awaitClockOffset(t *testing.T, c harness.Cluster, when string, n harness.No
 }
 
 func TestClocksOfAttachedNodesAreSkewedAndCleaned(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a rare case of attached containers")
+	}
 	f := newAttachFixture(t)
 	names := f.startContainers(2, func(_ int, s *containerSpec) { s.config.Cmd = s.config.Cmd[:1] })
 	ctx, cli, a := t.Context(), f.factory.cli, f.attachAndStart(names...)

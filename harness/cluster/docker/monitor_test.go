@@ -48,6 +48,9 @@ func startScriptedStore(t *testing.T, hasDiskKeepers bool, scripts map[harness.N
 }
 
 func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepersOrTracers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts two clusters")
+	}
 	needEngine(t)
 	t.Parallel()
 	t.Run("without", func(t *testing.T) { testChildExits(t, false) })

@@ -6,6 +6,9 @@ import (
 )
 
 func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes two minutes")
+	}
 	p := newProject(t, map[string]string{"compose.yaml": `services:
   kv:
     image: ${STAND_IN}

@@ -30,6 +30,9 @@ once:
 `
 
 func TestSecuredEtcd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes two minutes")
+	}
 	p := newProject(t, nil)
 	certified := httptest.NewTLSServer(nil) // for example.com
 	certified.Close()

@@ -3,6 +3,9 @@ package endtoend
 import "testing"
 
 func TestStartupCoversASlowClient(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its clients start slowly")
+	}
 	p := newProject(t, map[string]string{
 		"slow.sh":      "#!/bin/sh\nsleep 11\nexec ./client.py\n",
 		"compose.yaml": `services: {kv: {image: "${STAND_IN}", ports: ["8000"]}}`,
