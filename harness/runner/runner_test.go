@@ -1,5 +1,7 @@
 package runner_test
 
+//cartwheel:test slowrace
+
 import (
 	"bytes"
 	"context"

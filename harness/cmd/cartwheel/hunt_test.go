@@ -32,6 +32,9 @@ func mustExitWith(t *testing.T, want int, says string, args ...string) string {
 }
 
 func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it simulates many runs")
+	}
 	t.Setenv(beCartwheel, "1")
 	whole := mustExitWith(t, exitInvalid, "6 of 6 seeds", lossyHuntArgs(t.TempDir())...)
 

@@ -111,6 +111,9 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 }
 
 func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it simulates many runs")
+	}
 	t.Setenv(beCartwheel, "1")
 	dir := t.TempDir()
 	schedule := filepath.Join(dir, "none.json")
