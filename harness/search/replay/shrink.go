@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,7 +89,8 @@ func Shrink(ctx context.Context, s ShrinkOptions) (ShrinkResult, error) {
 	}
 
 	s.notef("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.Backend)
-	if out.Outcome, err = s.searchSmallerCase(ctx, t, stored.Plan.Backend, c); err != nil {
+	prefixes := c.Prefixes(firstSeenAt(stored, h, out.Kind, c.Time))
+	if out.Outcome, err = s.searchSmallerCase(ctx, t, stored.Plan.Backend, c, prefixes); err != nil {
 		return out, err
 	}
 
@@ -168,11 +170,23 @@ func trialFromPlan(p harness.Plan, checker, kind string) (*trial.Trial, error) {
 // ShrunkSuffix is appended to a run's suite name to name the shrunk run.
 const ShrunkSuffix = "-shrunk"
 
+// firstSeenAt returns when the first example of a kind of anomaly was complete, but at most latest.
+func firstSeenAt(res harness.Result, h []harness.Op, kind string, latest time.Duration) time.Duration {
+	for _, f := range res.Findings {
+		for _, a := range f.Anomalies {
+			if a.Kind == kind && len(a.Ops) > 0 && slices.Max(a.Ops) < len(h) {
+				latest = min(latest, h[slices.Max(a.Ops)].Time)
+			}
+		}
+	}
+	return latest
+}
+
 // searchSmallerCase reproduces the anomaly, then looks for a smaller case.
 func (s ShrinkOptions) searchSmallerCase(
-	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
+	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case, prefixes []shrink.Case,
 ) (shrink.Outcome, error) {
-	c, tries, err := s.reproduce(ctx, t, clusterKind, c)
+	c, tries, err := s.reproduce(ctx, t, clusterKind, c, prefixes)
 	if err != nil || s.Budget <= 0 {
 		return shrink.Outcome{Case: c, Tries: tries}, err
 	}
@@ -194,11 +208,10 @@ func (s ShrinkOptions) searchSmallerCase(
 // search it tries the prefixes of a long case, because each try of the whole would use up much of
 // the budget.
 func (s ShrinkOptions) reproduce(
-	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
+	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case, prefixes []shrink.Case,
 ) (shrink.Case, int, error) {
-	var prefixes []shrink.Case
-	if s.Budget > 0 {
-		prefixes = c.Prefixes()
+	if s.Budget <= 0 {
+		prefixes = nil
 	}
 
 	for i, prefix := range prefixes {

@@ -203,12 +203,12 @@ func TestPrefixesDoubleAndKeepWholeFaults(t *testing.T) {
 		{Start: 6 * time.Second, Stop: 9 * time.Second},
 		{Start: 14 * time.Second, Stop: 16 * time.Second},
 	}
-	if got := c.endingAt(prefixTimeMin).Prefixes(); got != nil {
+	if got := c.endingAt(prefixTimeMin).Prefixes(time.Hour); got != nil {
 		t.Errorf("got %d prefixes of a short case, want none", len(got))
 	}
 
 	var got []Size
-	for _, prefix := range c.mapTimes(func(at time.Duration) time.Duration { return 4 * at }).Prefixes() {
+	for _, prefix := range c.mapTimes(func(at time.Duration) time.Duration { return 4 * at }).Prefixes(time.Hour) {
 		got = append(got, prefix.Size())
 	}
 	want := []Size{
@@ -218,6 +218,23 @@ func TestPrefixesDoubleAndKeepWholeFaults(t *testing.T) {
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestPrefixesEndSoonAfterTheAnomaly(t *testing.T) {
+	const s = time.Second
+	for seenAt, want := range map[time.Duration][]time.Duration{
+		9 * s:   {10 * s},
+		139 * s: {35 * s, 70 * s, 140 * s},
+		200 * s: {50 * s, 100 * s},
+	} {
+		var got []time.Duration
+		for _, prefix := range (Case{Time: 200 * s}).Prefixes(seenAt) {
+			got = append(got, prefix.Time)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("seen at %v: got the loads %v, want %v", seenAt, got, want)
+		}
 	}
 }
 

@@ -46,13 +46,22 @@ func (c Case) shiftEarlierFrom(before, by time.Duration) Case {
 	})
 }
 
-// prefixTimeMin is the shortest load that [Case.Prefixes] proposes. Shorter runs take little time.
+// prefixTimeMin is the load below which [Case.Prefixes] halves no more. Such runs take little time.
 const prefixTimeMin = 30 * time.Second
 
-// Prefixes returns the first half of a long case, its first quarter and so on, the shortest first.
-// Together they take about as long to run as the whole case. A short case has none.
-func (c Case) Prefixes() (prefixes []Case) {
-	for end := c.Time / 2; end >= prefixTimeMin; end /= 2 {
+// Prefixes returns beginnings of a long case whose anomaly was seen at a time, the shortest first: up
+// to a second after that time, half of that, a quarter and so on. It leaves out the whole case, and
+// a short case has none.
+func (c Case) Prefixes(seenAt time.Duration) (prefixes []Case) {
+	if c.Time < 2*prefixTimeMin {
+		return nil
+	}
+
+	last := min(seenAt+time.Second, c.Time)
+	if last < c.Time {
+		prefixes = append(prefixes, c.endingAt(last))
+	}
+	for end := last / 2; end >= prefixTimeMin; end /= 2 {
 		prefixes = append(prefixes, c.endingAt(end))
 	}
 	slices.Reverse(prefixes)
