@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/ecdsa"
 	"crypto/elliptic"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
@@ -16,6 +17,7 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/internal/output"
 	"cartwheel/store"
 )
 
@@ -33,6 +35,9 @@ const (
 	caKeyFileName  = "ca.key"
 )
 
+// authorityName is the common name of the authorities that [OpenAuthority] creates.
+const authorityName = "cartwheel authority"
+
 // Period is the time in which a certificate is valid.
 type Period struct{ From, Until time.Time }
 
@@ -41,18 +46,18 @@ type Period struct{ From, Until time.Time }
 func OpenAuthority(dir string, random io.Reader, p Period) (*Authority, error) {
 	files := Files{Cert: filepath.Join(dir, caCertFileName), Key: filepath.Join(dir, caKeyFileName)}
 	if _, err := os.Stat(files.Cert); errors.Is(err, os.ErrNotExist) {
+		if hasContent(files.Key) {
+			return nil, output.Refuse(files.Key, "has no "+caCertFileName+" beside it")
+		}
 		return newAuthority(dir, files, random, p)
 	}
 
-	a := &Authority{dir: dir, rand: random}
-	der, err := readPEM(files.Cert)
+	cert, err := readCertificate(files.Cert)
 	if err != nil {
 		return nil, err
 	}
-	if a.cert, err = x509.ParseCertificate(der); err != nil {
-		return nil, fmt.Errorf("%s: %w", files.Cert, err)
-	}
-	if der, err = readPEM(files.Key); err != nil {
+	der, err := readPEM(files.Key)
+	if err != nil {
 		return nil, err
 	}
 
@@ -61,6 +66,7 @@ func OpenAuthority(dir string, random io.Reader, p Period) (*Authority, error) {
 		return nil, fmt.Errorf("%s: %w", files.Key, err)
 	}
 
+	a := &Authority{dir: dir, cert: cert, rand: random}
 	var ok bool
 	if a.key, ok = key.(*ecdsa.PrivateKey); !ok || !a.key.PublicKey.Equal(a.cert.PublicKey) {
 		return nil, fmt.Errorf("%s does not belong to %s: %w", files.Key, files.Cert, store.ErrInvalid)
@@ -74,7 +80,7 @@ func newAuthority(dir string, files Files, random io.Reader, p Period) (*Authori
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), random); err != nil {
 		return nil, err
 	}
-	template := certificateTemplate("cartwheel authority", p)
+	template := certificateTemplate(authorityName, p)
 	template.IsCA, template.BasicConstraintsValid = true, true
 	template.KeyUsage = x509.KeyUsageCertSign
 	a.cert = template // it signs itself
@@ -84,12 +90,36 @@ func newAuthority(dir string, files Files, random io.Reader, p Period) (*Authori
 	return a, writeKeyPair(files, a.cert, a.key)
 }
 
-// Issue writes a certificate and its key to NAME.pem and NAME.key in the authority's directory, and
-// replaces existing ones. It is valid for servers and clients, and for the name and the hosts: DNS
-// names or IP addresses.
-func (a *Authority) Issue(name string, hosts []string, p Period) (Files, error) {
+// CheckIssue returns an error unless a certificate with this name may be written into an
+// authority's directory. NAME.pem may be an earlier certificate for the name, from the authority in
+// the directory or from one that [OpenAuthority] has created. NAME.key may be that certificate's
+// key. Other files are refused with [output.ErrRefused].
+func CheckIssue(dir, name string) error {
 	if name == "" || name == "ca" || filepath.Base(name) != name {
-		return Files{}, fmt.Errorf("%q cannot be the name of a certificate: %w", name, store.ErrInvalid)
+		return fmt.Errorf("%q cannot be the name of a certificate: %w", name, store.ErrInvalid)
+	}
+
+	certFile, keyFile := filepath.Join(dir, name+".pem"), filepath.Join(dir, name+".key")
+	if hasContent(certFile) {
+		cert, err := readCertificate(certFile)
+		ca, caErr := readCertificate(filepath.Join(dir, caCertFileName))
+		if err != nil || cert.Subject.CommonName != name ||
+			cert.Issuer.CommonName != authorityName && (caErr != nil || cert.CheckSignatureFrom(ca) != nil) {
+			return output.Refuse(certFile, "is not a certificate for "+name+" from this authority")
+		}
+	}
+	if _, err := tls.LoadX509KeyPair(certFile, keyFile); err != nil && hasContent(keyFile) {
+		return output.Refuse(keyFile, "is not the key of "+certFile)
+	}
+	return nil
+}
+
+// Issue writes a certificate and its key to NAME.pem and NAME.key in the authority's directory, and
+// replaces earlier ones; see [CheckIssue]. It is valid for servers and clients, and for the name
+// and the hosts: DNS names or IP addresses.
+func (a *Authority) Issue(name string, hosts []string, p Period) (Files, error) {
+	if err := CheckIssue(a.dir, name); err != nil {
+		return Files{}, err
 	}
 
 	key, err := ecdsa.GenerateKey(elliptic.P256(), a.rand)
@@ -132,6 +162,23 @@ func certificateTemplate(name string, p Period) *x509.Certificate {
 	return &x509.Certificate{ // x509 chooses a serial number when it signs
 		Subject: pkix.Name{CommonName: name}, NotBefore: p.From, NotAfter: p.Until,
 	}
+}
+
+func hasContent(file string) bool {
+	info, err := os.Stat(file)
+	return err == nil && info.Size() > 0
+}
+
+func readCertificate(file string) (*x509.Certificate, error) {
+	der, err := readPEM(file)
+	if err != nil {
+		return nil, err
+	}
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	return cert, nil
 }
 
 func readPEM(file string) ([]byte, error) {

@@ -1,13 +1,17 @@
 package manual
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
+
+	"cartwheel/internal/output"
 )
 
 // Add gives a program the hidden command "man FOLDER", which writes a page for each of its
@@ -20,6 +24,9 @@ func Add(root *cobra.Command) {
 		Hidden: true,
 		Args:   cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if err := checkPages(root, args[0]); err != nil {
+				return err
+			}
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return fmt.Errorf("man pages: %w", err)
 			}
@@ -31,6 +38,18 @@ func Add(root *cobra.Command) {
 			return nil
 		},
 	})
+}
+
+var pageKind = output.NewKind("a man page of cartwheel", `\.nh\n\.TH .*"cartwheel"\n`)
+
+// checkPages refuses a folder in which the page of a command or of a subcommand would replace
+// another file.
+func checkPages(c *cobra.Command, dir string) error {
+	errs := []error{pageKind.Check(filepath.Join(dir, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))}
+	for _, below := range c.Commands() {
+		errs = append(errs, checkPages(below, dir))
+	}
+	return errors.Join(errs...)
 }
 
 // convertHelpToMarkdown converts the help of a command and its subcommands to the Markdown that

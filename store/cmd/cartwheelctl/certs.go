@@ -45,6 +45,12 @@ func certsCommand() *cobra.Command {
 }
 
 func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
+	for _, arg := range names {
+		name, _, _ := strings.Cut(arg, "=")
+		if err := credentials.CheckIssue(dir, name); err != nil {
+			return err
+		}
+	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

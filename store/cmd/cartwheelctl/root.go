@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/build"
@@ -285,7 +286,7 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return 0
-	case errors.Is(err, errUsage):
+	case errors.Is(err, errUsage), errors.Is(err, output.ErrRefused):
 		return 254
 	case errors.Is(err, errPartlyDone), isClientError && !e.Definite():
 		return 2

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"errors"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -99,6 +101,35 @@ func TestCertsCreatesUsableCertificates(t *testing.T) {
 	for _, args := range [][]string{{"certs"}, {"certs", dir}, {"certs", dir, "n1", "--days", "0"}} {
 		if _, _, err := runCtl(t, args...); exitCode(err) != 254 {
 			t.Errorf("%q: %v, want wrong usage", args, err)
+		}
+	}
+}
+
+func TestCertsReplacesOnlyItsOwnFiles(t *testing.T) {
+	made := t.TempDir()
+	for range 2 { // the second call renews
+		if _, _, err := runCtl(t, "certs", made, "n1", "ops"); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for name, from := range map[string]string{
+		"ca.key": "n1.key", "ops.key": "n1.key", "ops.pem": "n1.pem", "n1.pem": "ca.pem",
+	} {
+		dir := t.TempDir()
+		file := filepath.Join(dir, name)
+		want, err := os.ReadFile(filepath.Join(made, from))
+		if err := errors.Join(err, os.WriteFile(file, want, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+
+		_, _, err = runCtl(t, "certs", dir, "n1", "ops")
+		if exitCode(err) != 254 || !strings.Contains(err.Error(), file) {
+			t.Errorf("%s: got %v, want wrong usage with the file's name", name, err)
+		}
+		got, _ := os.ReadFile(file)
+		if files, _ := os.ReadDir(dir); len(files) != 1 || !slices.Equal(got, want) {
+			t.Errorf("%s: got the files %v, want only this one, unchanged", name, files)
 		}
 	}
 }
