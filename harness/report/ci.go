@@ -12,7 +12,17 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/verdict/junit"
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
+)
+
+// The kinds of the files for CI systems, about runs or about a search. Other tools write JUnit
+// XML, too; ours is known by its test for the whole run or search.
+var (
+	JUnitKind = output.NewKind("a file that --junit has written",
+		`<\?xml .*\n<testsuites(?s:.*)\n\t\t<testcase name="(?:run|all seeds)" classname=`)
+	SummaryKind = output.NewKind("a summary, and its name does not end with .md",
+		`(?s:.*)\n<details><summary>details</summary>\n`)
 )
 
 // WriteJUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:

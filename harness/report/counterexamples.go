@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"cartwheel/harness"
@@ -16,6 +17,8 @@ import (
 // counterexampleFile returns the file name of a core: a minimal history that still shows an
 // anomaly.
 func counterexampleFile(number int) string { return fmt.Sprintf("core-%d.jsonl", number) }
+
+var counterexampleName = regexp.MustCompile(`^core-\d+\.jsonl$`)
 
 // numberCounterexamples numbers the anomalies that have a core, across all findings, starting at 1.
 func numberCounterexamples(res harness.Result) map[*harness.Anomaly]int {
@@ -41,10 +44,12 @@ func hasLongCounterexample(an harness.Anomaly) bool {
 
 // writeCounterexamples writes the core files, replacing those of an earlier report.
 func writeCounterexamples(dir string, res harness.Result, h []harness.Op) error {
-	old, err := filepath.Glob(filepath.Join(dir, "core-*.jsonl"))
+	entries, err := os.ReadDir(dir)
 	errs := []error{err}
-	for _, name := range old {
-		errs = append(errs, os.Remove(name))
+	for _, e := range entries {
+		if counterexampleName.MatchString(e.Name()) {
+			errs = append(errs, os.Remove(filepath.Join(dir, e.Name())))
+		}
 	}
 	for a, number := range numberCounterexamples(res) {
 		var core bytes.Buffer

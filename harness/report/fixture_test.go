@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"io"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -325,4 +326,12 @@ func (f *fixture) result() harness.Result {
 			{Phase: harness.Final, Start: seconds(32.9), End: seconds(34.4)},
 		},
 	}
+}
+
+// saveHistory writes a history into a run's folder.
+func saveHistory(dir string, h []harness.Op) error {
+	_, err := replaceHistoryFile(dir, func(w io.Writer) error {
+		return writeLines(w, h, func(harness.Op) bool { return true })
+	})
+	return err
 }

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io/fs"
@@ -8,10 +9,14 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"cartwheel/internal/output"
 )
 
 // jobFile is in the results folder, and describes the last [Job].
 const jobFile = "job.json"
+
+var jobKind = output.NewKind("a job that cartwheel has saved", `\{"command":".*","ended":`)
 
 // A Job is one execution of the specs of some suites, such as "make test-partition". The list of runs
 // begins with it until a later run starts.
@@ -56,7 +61,7 @@ type SpecRun struct {
 func WriteJob(results string, job Job) error {
 	data, err := json.Marshal(job)
 	if err == nil {
-		err = os.MkdirAll(results, 0o755)
+		err = cmp.Or(os.MkdirAll(results, 0o755), jobKind.Check(filepath.Join(results, jobFile)))
 	}
 	if err == nil {
 		err = writeFileAtomically(filepath.Join(results, jobFile), data)

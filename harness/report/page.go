@@ -63,6 +63,8 @@ type runPage struct {
 	Store      string   // the store's settings
 	About      bool     // the folder has a page about the store
 	OtherFiles []string // other files in the run's folder
+
+	HistoryCopy string // see [historyCopyTag]
 }
 
 // A summaryTile is one figure under the headline.

@@ -1,11 +1,8 @@
 package report
 
 import (
-	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 
@@ -25,8 +22,13 @@ const historyFile = "history.jsonl"
 // Write writes index.html into a run's folder, along with the checkers' visualizations and the
 // minimal history of each anomaly that has one. It replaces the files of an earlier report. The
 // history may be empty. If the folder has a trace, the page shows the messages around the first
-// anomaly.
+// anomaly. For a folder that the user has chosen, see [Folder].
 func Write(dir string, res harness.Result, h *batch.History) error {
+	return writeFiles(dir, res, h, "")
+}
+
+// writeFiles is [Write] with the checksum of the folder's history, if that history is a copy.
+func writeFiles(dir string, res harness.Result, h *batch.History, historyCopy string) error {
 	lines, err := trace.Load(dir)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
@@ -38,6 +40,7 @@ func Write(dir string, res harness.Result, h *batch.History) error {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
 
+	p.HistoryCopy = historyCopy
 	for _, name := range []string{
 		historyFile, "schedule.json", "verdict.json", "junit.xml",
 		"trace.jsonl", "logs",
@@ -77,67 +80,9 @@ func Write(dir string, res harness.Result, h *batch.History) error {
 	return errors.Join(errs...)
 }
 
-// WriteForImported writes the report of an imported history into dir, which it creates if needed.
-// It also saves the history in our format.
-func WriteForImported(dir string, res harness.Result, h []harness.Op) error {
-	if err := saveHistory(dir, h); err != nil {
-		return err
-	}
-	return Write(dir, res, batch.Of(h))
-}
-
-func saveHistory(dir string, h []harness.Op) error {
-	return replaceHistoryFile(dir, func(w io.Writer) error {
-		return writeLines(w, h, func(harness.Op) bool { return true })
-	})
-}
-
-// replaceHistoryFile replaces the history in a folder atomically, and creates the folder if needed.
-// A history may be large, so it is not collected in memory first.
-func replaceHistoryFile(dir string, write func(io.Writer) error) error {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	file, err := renameio.NewPendingFile(filepath.Join(dir, historyFile), renameio.WithTempDir(dir),
-		renameio.WithPermissions(0o644))
-	if err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	defer func() { _ = file.Cleanup() }() // an earlier error matters more
-
-	buffered := bufio.NewWriter(file)
-	if err := cmp.Or(write(buffered), buffered.Flush()); err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	return file.CloseAtomicallyReplace()
-}
-
 func writeFileAtomically(path string, data []byte) error {
 	if err := renameio.WriteFile(path, data, 0o644, renameio.WithTempDir(filepath.Dir(path))); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}
 	return nil
-}
-
-// CopyHistory copies a history file, or the one in a run's folder, into dir, which it creates if
-// needed. h is what has been read from the file.
-func CopyHistory(dir, path string, h *batch.History) error {
-	if h.InMemory() { // path may be a pipe
-		lines, _ := h.All()
-		return saveHistory(dir, lines)
-	}
-
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		path = filepath.Join(path, historyFile)
-	}
-	from, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	defer func() { _ = from.Close() }() // the file was only read
-
-	return replaceHistoryFile(dir, func(w io.Writer) error {
-		_, err := io.Copy(w, from)
-		return err
-	})
 }

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/legacy"
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 )
 
@@ -261,8 +261,7 @@ func (r runRow) StartTimeText() string {
 	return r.Started.UTC().Format(time.DateTime)
 }
 
-// indexTitle marks an index of runs. A page without it is not ours, and is never replaced.
-const indexTitle = "<title>cartwheel: runs</title>"
+var runListKind = PageKind("a list of runs", "cartwheel: runs")
 
 // WriteRunList writes the list of all runs into the results folder, as [IndexFile]. The page needs
 // no server. Concurrent writers take a lock, so that the last one lists all runs. An existing file
@@ -277,8 +276,10 @@ func WriteRunList(results string) (err error) {
 	// Some file systems have no locks; there the list may lack a run until the next one ends.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	file := filepath.Join(results, IndexFile)
-	if old, err := os.ReadFile(file); err == nil && !bytes.Contains(old, []byte(indexTitle)) {
+	if err := runListKind.Check(file); errors.Is(err, output.ErrRefused) {
 		return nil
+	} else if err != nil {
+		return fmt.Errorf("list runs: %w", err)
 	}
 
 	runs, err := listRuns(os.DirFS(results))

@@ -12,11 +12,18 @@ import (
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/verdict/evidence"
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 )
 
 //go:embed *.html style.css play.js runs.js
 var templateFiles embed.FS
+
+// PageKind returns the kind of our pages whose title matches a regular expression.
+func PageKind(name, title string) output.Kind {
+	return output.NewKind(name+" that cartwheel has written",
+		`<!doctype html>\n(?:<.*>\n){5}<title>`+title+`</title>\n<link rel="icon" href="data:,">`)
+}
 
 // WritePage fills a template, and replaces a file with the page.
 func WritePage(path string, files fs.FS, name string, data any) error {

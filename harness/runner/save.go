@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner/monitor"
 	"cartwheel/harness/verdict/junit"
+	"cartwheel/internal/output"
 )
 
 // Files in a run's folder. docs/reference/RUN-FILES.md explains them.
@@ -30,45 +30,13 @@ const (
 	stacksFile   = "goroutines.txt"
 	logsDir      = "logs"
 	dataDir      = "data"
-	latestLink   = "latest"
 )
 
-// createRunDir makes the folder <stamp>-<suite>-<seed> and points the link "latest" at it. If the
-// name exists, from a run in the same second, it appends a number.
+// createRunDir makes the folder <stamp>-<suite>-<seed> and points the link "latest" at it.
 func createRunDir(root string, at time.Time, p harness.Plan) (string, error) {
-	if err := os.MkdirAll(root, 0o755); err != nil {
-		return "", fmt.Errorf("create results: %w", err)
-	}
-
-	base := fmt.Sprintf("%s-%s-%d", at.UTC().Format("20060102T150405Z"), sanitizeFileName(p.Suite), p.Seed)
-	name := base
-	for n := 2; ; n++ {
-		err := os.Mkdir(filepath.Join(root, name), 0o755)
-		if err == nil {
-			break
-		}
-		if !errors.Is(err, fs.ErrExist) || n > 1000 {
-			return "", fmt.Errorf("create results: %w", err)
-		}
-		name = fmt.Sprintf("%s-%d", base, n)
-	}
-
-	dir := filepath.Join(root, name)
+	dir, err := output.NewFolder(root, at, fmt.Sprintf("%s-%d", sanitizeFileName(p.Suite), p.Seed))
 	PointLatest(dir)
-	return dir, nil
-}
-
-// PointLatest points the symbolic link "latest", in the parent of a run's folder, at this folder.
-// It replaces the link atomically. On file systems without links it does nothing.
-func PointLatest(dir string) {
-	root, name := filepath.Split(dir)
-	tmp := filepath.Join(root, "."+name)
-	if os.Symlink(name, tmp) != nil {
-		return
-	}
-	if os.Rename(tmp, filepath.Join(root, latestLink)) != nil {
-		_ = os.Remove(tmp) // a folder may be named "latest": leave it alone
-	}
+	return dir, err
 }
 
 // sanitizeFileName replaces characters that are not safe in a file name.

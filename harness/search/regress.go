@@ -253,14 +253,9 @@ func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (wors
 // and removed from it. That function rewrites the folder's list of runs. If the link "latest" leads
 // to a removed run, the function restores the link's earlier target, or else removes the link.
 func resultsIndexRestorer(results string) func() {
-	latest := filepath.Join(results, "latest")
-	before, _ := filepath.EvalSymlinks(latest)
+	before := runner.Latest(results)
 	return func() {
-		if _, err := os.Stat(latest); err != nil && before != "" {
-			runner.PointLatest(before)
-		} else if err != nil {
-			_ = os.Remove(latest) // there may be none
-		}
+		runner.RepairLatest(results, before)
 		_ = report.WriteRunList(results) // there may have been no run
 	}
 }

@@ -68,14 +68,16 @@ seeded in the store.`,
 				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, r.runs)
 			}
 
-			r.results = newResultsPath(results, "anomalies")
 			test := engine.Test{Cluster: "sim", Time: r.time}
 			if err := launch.Check(c.Context(), launch.Job{Test: test}); err != nil {
 				return err
 			}
 
 			return mutants.WithCheckout(c.Context(), func(checkout *mutants.Checkout) error {
-				return r.runAll(c.Context(), checkout)
+				return inNewResultsFolder(results, "anomalies", func(dir string) error {
+					r.results = dir
+					return r.runAll(c.Context(), checkout)
+				})
 			})
 		},
 	}

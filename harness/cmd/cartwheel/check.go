@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +14,6 @@ import (
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/launch"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/imported"
@@ -25,13 +23,12 @@ func (a *app) checkCommand() *cobra.Command {
 	var workload string
 	var budget time.Duration
 	var memory, total int64
-	var page string
 	var m modelCheckFlags
 	c := &cobra.Command{
 		Use:   "check FOLDER|FILE...",
 		Short: "Check a stored history again, or one from Jepsen or another tool",
 		Long: `Checks the history of a stored run again, with the checkers of this program. It changes no file,
-unless --report says where to write a new report.
+unless --report says where to write a new report. That replaces only the files of an earlier report.
 
 With --model it checks histories of any store, from any tool. They are JSON lines or Jepsen's EDN,
 which the command recognises by the content; - is standard input. docs/reference/HISTORY.md
@@ -77,8 +74,14 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if m.Model == "" && (m.Total != nil || m.Overdrafts) {
 				return fmt.Errorf("%w: --total and --allow-negative-balances need --model", errUsage)
 			}
+			if m.report.Dir != "" {
+				m.report.History, m.report.Imported = args[0], m.Model != ""
+				if err := m.report.Check(); err != nil {
+					return err
+				}
+			}
 			if m.Model != "" {
-				m.Budget, m.reportDir = budget, page
+				m.Budget = budget
 				return a.checkFilesAgainstModel(ctx, m, args)
 			}
 
@@ -97,18 +100,10 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			}
 
 			a.verdict = res.Verdict
-			own := res.Dir
-			if res.Dir = page; page == "" { // a page in the folder would show the old verdict
-				return a.printAndRecordResult(res)
-			}
-
-			if same, err := sameFolder(own, page); err == nil && !same {
-				if err := report.CopyHistory(page, args[0], h); err != nil {
+			if res.Dir = m.report.Dir; res.Dir != "" { // else a page in the folder would show the old verdict
+				if err := m.report.Write(res, h); err != nil {
 					return err
 				}
-			}
-			if err := report.Write(page, res, h); err != nil {
-				return err
 			}
 			return a.printAndRecordResult(res)
 		},
@@ -118,7 +113,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"use the checkers of this workload, or execute this workload program (default: that of the run)")
 	c.Flags().DurationVar(&budget, "budget", time.Minute, "time limit for each checker, per million operations")
 	c.Flags().Int64Var(&memory, "memory", 1024, "memory limit for the search on each register, in MiB")
-	c.Flags().StringVar(&page, "report", "",
+	c.Flags().StringVar(&m.report.Dir, "report", "",
 		"write a report (index.html and its files) into this folder, which may be the run's own")
 	c.Flags().StringVar(&m.Model, "model", "",
 		"data type and consistency model of a history from another tool; see above")
@@ -172,18 +167,4 @@ func quorumWorkloadFunc(workload string, quorum harness.ConsistencyModel) func(h
 		p.Terms.Model = quorum
 		return thirdparty.Store{}.WorkloadForStoredRun(cmp.Or(workload, p.Workload), p)
 	}
-}
-
-// sameFolder reports whether two paths name the same folder. A folder that does not exist is
-// different from all others.
-func sameFolder(a, b string) (bool, error) {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false, err
-	}
-	second, err := os.Stat(b)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil && os.SameFile(first, second), err
 }

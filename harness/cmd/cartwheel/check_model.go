@@ -8,16 +8,17 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/verdict/imported"
 	"cartwheel/internal/plaintext"
 )
 
-// modelCheckFlags holds the flags of "check --model".
+// modelCheckFlags holds the flags of "check --model", and --report.
 type modelCheckFlags struct {
 	imported.Options
-	json      bool
-	reportDir string // the folder for a report; empty: none
+	json   bool
+	report report.Folder // without a Dir, no report is written
 }
 
 // modelHelp lists the models for the help text.
@@ -32,12 +33,12 @@ func modelHelp() string {
 // checkFilesAgainstModel checks each file, and keeps the worst verdict. A file that cannot be read
 // is reported, and the others are still checked.
 func (a *app) checkFilesAgainstModel(ctx context.Context, o modelCheckFlags, files []string) error {
-	o.KeepHistory = o.reportDir != ""
+	o.KeepHistory = o.report.Dir != ""
 	c, err := imported.New(o.Options)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	if o.reportDir != "" && len(files) > 1 {
+	if o.report.Dir != "" && len(files) > 1 {
 		return fmt.Errorf("%w: --report takes one history, got %d", errUsage, len(files))
 	}
 
@@ -49,8 +50,8 @@ func (a *app) checkFilesAgainstModel(ctx context.Context, o modelCheckFlags, fil
 			unreadable = append(unreadable, fmt.Errorf("%w: %s: %w", errUsage, name, err))
 			continue
 		}
-		if res.Dir = o.reportDir; o.reportDir != "" {
-			if err := report.WriteForImported(o.reportDir, res, h); err != nil {
+		if res.Dir = o.report.Dir; o.report.Dir != "" {
+			if err := o.report.Write(res, batch.Of(h)); err != nil {
 				return err
 			}
 		}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/pflag"
 
@@ -13,6 +15,7 @@ import (
 	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/output"
 )
 
 // ciOutput names the files that receive results for a CI system, and collects those results.
@@ -25,6 +28,24 @@ func (p *ciOutput) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.junit, "junit", "", "also write the results to this file, as JUnit's XML")
 	f.StringVar(&p.summary, "summary", "",
 		"also append the results to this file, as Markdown, such as \"$GITHUB_STEP_SUMMARY\"")
+}
+
+// check refuses files that the results would replace or damage. A summary is only appended, so it
+// may go to any Markdown file, and to the one that GitHub provides, which has no extension.
+func (p *ciOutput) check(inputs []string, githubSummary string) error {
+	for _, input := range inputs {
+		for _, name := range []string{p.junit, p.summary} {
+			if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() && output.IsSameFile(name, input) {
+				return output.Refuse(name, "is an input")
+			}
+		}
+	}
+
+	err := report.JUnitKind.CheckNamed(p.junit)
+	if file, _ := filepath.EvalSymlinks(p.summary); filepath.Ext(file) == ".md" || p.summary == githubSummary {
+		return err
+	}
+	return errors.Join(err, report.SummaryKind.CheckNamed(p.summary))
 }
 
 // arguments returns the same flags as arguments for a child process.
@@ -51,8 +72,8 @@ func (a *app) setVerdictAndWriteCIFiles(r *result.Result) error {
 		return nil
 	}
 	a.verdict = r.Verdict
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, page.WriteJUnit, *r),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, page.WriteMarkdown, *r))
+	return errors.Join(writeFileIfNamed(a.ci.junit, report.JUnitKind.WriteNamed, page.WriteJUnit, *r),
+		writeFileIfNamed(a.ci.summary, output.Append, page.WriteMarkdown, *r))
 }
 
 // writeCIFiles writes the CI files, unless there was no run.
@@ -60,20 +81,26 @@ func (a *app) writeCIFiles() error {
 	if len(a.ci.results) == 0 {
 		return nil
 	}
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteJUnit, a.ci.results),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.WriteMarkdownSummary, a.ci.results))
+	return errors.Join(writeFileIfNamed(a.ci.junit, report.JUnitKind.WriteNamed, report.WriteJUnit, a.ci.results),
+		writeFileIfNamed(a.ci.summary, output.Append, report.WriteMarkdownSummary, a.ci.results))
 }
 
-// writeFileIfNamed opens the named file with openFlag and writes to it. It does nothing if name is
+// writeFileIfNamed formats a value and saves the text in the named file. It does nothing if name is
 // empty.
-func writeFileIfNamed[T any](name string, openFlag int, write func(io.Writer, T) error, value T) (err error) {
+func writeFileIfNamed[T any](
+	name string, save func(string, []byte) error, format func(io.Writer, T) error, value T,
+) error {
 	if name == "" {
 		return nil
 	}
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|openFlag, 0o644)
+
+	var text bytes.Buffer
+	err := format(&text, value)
+	if err == nil {
+		err = save(name, text.Bytes())
+	}
 	if err != nil {
 		return fmt.Errorf("results for CI: %w", err)
 	}
-	defer func() { err = errors.Join(err, f.Close()) }()
-	return write(f, value)
+	return nil
 }

@@ -57,7 +57,7 @@ Exit codes: 0 each finding was reproduced at least once and no control run faile
 			}
 
 			a.print("SEED %d", r.Seed)
-			r.Folder, r.Env = newResultsPath(results, "findings"), a.newEnv()
+			r.Env = a.newEnv()
 			r.OnDone = func(f published.Finding, row published.Row) error {
 				a.printAndRecordFinding(f, row)
 				if record == "" {
@@ -65,7 +65,10 @@ Exit codes: 0 each finding was reproduced at least once and no control run faile
 				}
 				return published.SaveRow(record, f.Name(), row)
 			}
-			return r.Run(c.Context())
+			return inNewResultsFolder(results, "findings", func(dir string) error {
+				r.Folder = dir
+				return r.Run(c.Context())
+			})
 		},
 	}
 

@@ -22,6 +22,7 @@ import (
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
@@ -181,7 +182,16 @@ func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet, isSimulated bool)
 	default:
 		h.Parts = 1
 	}
-	return nil
+	return h.checkFolder()
+}
+
+// checkFolder refuses a --folder in which the hunt would replace other files. The writers check,
+// too, but only after the builds or the search.
+func (h *huntOptions) checkFolder() error {
+	if h.Folder == "" {
+		return nil
+	}
+	return errors.Join(page.CheckPage(h.Folder), result.CheckPartFiles(h.Folder, h.Part))
 }
 
 // huntLocally runs one part on this machine. If that is the whole hunt, it also prints the verdict.

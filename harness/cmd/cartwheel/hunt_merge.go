@@ -25,6 +25,9 @@ other flags or another build. With any of these the hunt is not valid.`,
 		Example: `  cartwheel hunt merge parts`,
 		Args:    withUsageError(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if err := page.CheckPage(args[0]); err != nil {
+				return err
+			}
 			err := a.mergeHuntParts(args[0], unknownOK)
 			if errors.Is(err, result.ErrNoParts) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 				return fmt.Errorf("%w: %w", errUsage, err)

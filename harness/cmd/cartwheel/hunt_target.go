@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/report"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
@@ -177,6 +178,6 @@ func (a *app) saveHuntSoFar(folder string, unknownOK bool) {
 	if r, err := result.Merge(folder, unknownOK); err == nil {
 		r.Folder, r.Program = folder, programName(os.Args[0])
 		_ = page.WritePage(folder, r)
-		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, page.WriteJUnit, r)
+		_ = writeFileIfNamed(a.ci.junit, report.JUnitKind.WriteNamed, page.WriteJUnit, r)
 	}
 }

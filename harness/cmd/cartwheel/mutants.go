@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/lab/mutants"
+	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
 )
 
@@ -47,12 +47,25 @@ run is invalid, 2 the control runs have no verdict.`,
 			if document != "" && s.Cluster != "sim" {
 				return fmt.Errorf("%w: --document publishes results in simulation only", errUsage)
 			}
+			if err := mutation.DocumentKind.CheckNamed(document); err != nil {
+				return err
+			}
 
 			b := budget.orDefault(s.Cluster)
 			s.Runs, s.Time, s.Env.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
-			s.ResultsDir, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
-			s.DefaultSelection = len(ids) == 0 && !gate
-			return a.testMutants(c.Context(), s, document)
+			s.Resume, s.DefaultSelection = resume != "", len(ids) == 0 && !gate
+			if err := launch.Check(c.Context(), launch.Job{Cluster: s.Cluster, Time: s.Time}); err != nil {
+				return err
+			}
+
+			testIn := func(dir string) error {
+				s.ResultsDir = dir
+				return a.testMutants(c.Context(), s, document)
+			}
+			if s.Resume {
+				return testIn(resume)
+			}
+			return inNewResultsFolder(results, "mutants", testIn)
 		},
 	}
 
@@ -110,9 +123,6 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
 func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, document string) error {
-	if err := launch.Check(ctx, launch.Job{Cluster: s.Cluster, Time: s.Time}); err != nil {
-		return err
-	}
 	return mutants.WithCheckout(ctx, func(checkout *mutants.Checkout) error {
 		x, err := s.Run(ctx, checkout)
 		if len(x.Mutants) == 0 {

@@ -36,20 +36,21 @@ func (a *app) paperCommand() *cobra.Command {
 				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, o.Runs)
 			}
 
-			dir := newResultsPath(results, "paper")
-			for _, f := range wanted {
-				a.progressf("%s ...", f.Name)
-				r, err := f.Run(c.Context(), o)
-				if err != nil {
-					return err
+			return inNewResultsFolder(results, "paper", func(dir string) error {
+				for _, f := range wanted {
+					a.progressf("%s ...", f.Name)
+					r, err := f.Run(c.Context(), o)
+					if err != nil {
+						return err
+					}
+					if err := a.printFigureAndWriteCharts(f, r, dir); err != nil {
+						return err
+					}
 				}
-				if err := a.printFigureAndWriteCharts(f, r, dir); err != nil {
-					return err
-				}
-			}
 
-			a.verdict = harness.Valid
-			return nil
+				a.verdict = harness.Valid
+				return nil
+			})
 		},
 	}
 
@@ -110,9 +111,6 @@ func (a *app) printFigureAndWriteCharts(f paper.Figure, r paper.Result, dir stri
 	}
 
 	for _, c := range r.Charts {
-		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return fmt.Errorf("charts: %w", err)
-		}
 		name := filepath.Join(dir, c.Name+".svg")
 		if err := writeChart(c, name); err != nil {
 			return err

@@ -24,6 +24,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/program"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/screen"
 	"cartwheel/internal/secret"
@@ -88,7 +89,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	case storeerror.IsMarkedMismatch(err) && a.verdict == harness.Unknown:
 		return exitUnknown // the client cannot read the store's answers
 	case errors.Is(err, errUsage), errors.Is(err, engine.ErrInvalid), storeerror.IsMarkedMismatch(err),
-		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
+		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored), errors.Is(err, output.ErrRefused):
 		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
 			a.progressf("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +
 				"After a hunt, name one of the folders in results/latest/runs")
@@ -154,17 +155,20 @@ or CI set, a terminal gets the same plain lines as a log.`,
 			return fmt.Errorf("%w: there is no command %q%s", errUsage, args[0], similar)
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+		PersistentPreRunE: func(c *cobra.Command, args []string) error {
 			if err := refuseEmptyStoreFlags(c.Flags()); err != nil {
 				return err
 			}
 			if injectsFaults(c) {
 				interrupt.SurviveClosedOutput()
 			}
-			return a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
+
+			err := a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
 				_, typed := f.Annotations[runflags.CommandLineOnly]
 				return !typed
 			})
+			githubSummary, _ := a.lookupEnv("GITHUB_STEP_SUMMARY")
+			return errors.Join(err, a.ci.check(args, githubSummary))
 		},
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}

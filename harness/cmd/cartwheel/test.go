@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -191,7 +190,8 @@ func (a *app) runTest(c *cobra.Command, j launch.Job) error {
 		note(interruptNote)
 		dir, _ := runDir.Load().(string)
 		if known, err := runner.Stored(dir); dir != "" && err == nil {
-			_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteJUnit, append(slices.Clip(a.ci.results), known))
+			_ = writeFileIfNamed(a.ci.junit, report.JUnitKind.WriteNamed, report.WriteJUnit,
+				append(slices.Clip(a.ci.results), known))
 		}
 	})
 

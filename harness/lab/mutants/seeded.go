@@ -220,5 +220,5 @@ func PublishMatrix(x mutation.Matrix, root, name string, part bool) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Save(file), os.WriteFile(name, text, 0o644))
+	return errors.Join(p.Save(file), mutation.DocumentKind.WriteNamed(name, text))
 }

@@ -10,9 +10,11 @@ import (
 	"html/template"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 )
 
@@ -92,6 +94,14 @@ func (p Page) write(path string, x partIndex) error {
 		return err
 	}
 	return os.WriteFile(path, page.Bytes(), 0o644)
+}
+
+var partName = regexp.MustCompile(`^\d+\.js$`)
+
+// CheckMergedParts returns [output.ErrRefused] unless [WritePage] may replace the page's data in a
+// run's folder.
+func CheckMergedParts(dir string) error {
+	return output.CheckFolder(filepath.Join(dir, partsDir), partName)
 }
 
 // writeMergedParts writes the parts. A row is [milliseconds, log, line, text]; a mark has its class

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
+	"regexp"
 	"syscall"
 
 	"github.com/google/renameio/v2"
+
+	"cartwheel/internal/output"
 )
 
 // Reasons why a checkpoint cannot be used.
@@ -22,6 +25,14 @@ var (
 const ScratchSuffix = ".tmp"
 
 const encodingVersion = 1
+
+// FileKind is the kind of the files that begin with a line of [Encode]. It includes those that are
+// cut short, and those of which a power failure has left zeros.
+var FileKind = output.NewKind("a file that a hunt has written", `\{"cartwheel_hunt":|\{["a-z_]*\z|\x00+\z`)
+
+// scratchNames matches what a killed process leaves in a checkpoint's temporary folder: pending
+// files, and the folders in which seeds are shrunk.
+var scratchNames = regexp.MustCompile(`^(\..+|seed-)\d+$`)
 
 // A checksummedTally adds a version and a checksum to a tally, which may be damaged in logs or on
 // shared disks.
@@ -64,6 +75,12 @@ type Checkpoint struct {
 	ScratchDir string // a folder for temporary files, which Close removes
 
 	lock *os.File
+}
+
+// CheckPath returns [output.ErrRefused] if something else has the name of a checkpoint, or that of
+// its temporary folder. Call it before [Lock] in a folder that the user has chosen.
+func CheckPath(file string) error {
+	return errors.Join(FileKind.Check(file), output.CheckFolder(file+ScratchSuffix, scratchNames))
 }
 
 // Lock locks a checkpoint, whose file and folder need not exist. If another process holds the lock,

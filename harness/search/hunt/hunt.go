@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/search/baseline"
 	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
@@ -286,10 +287,7 @@ func removeRunFolder(dir string) error {
 // rebuildRunIndex repairs the list of runs and the link "latest" in a folder, after runs were
 // removed.
 func rebuildRunIndex(runs string) error {
-	latest := filepath.Join(runs, "latest")
-	if _, err := os.Stat(latest); err != nil {
-		_ = os.Remove(latest) // there may be none
-	}
+	runner.RepairLatest(runs, "")
 	return report.WriteRunList(runs)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/output"
 )
 
 // A Row records how often a finding was reproduced.
@@ -61,18 +62,22 @@ func (r Row) Verdict() harness.Verdict {
 	return harness.Valid
 }
 
-// LoadRows reads rows by the names of their findings. A file that does not exist has none.
+var recordKind = output.NewKind("a record of findings", `\{\s*(?:\}|"[^"]+":\s*\{\s*"test":\s*\{\s*"flags":)`)
+
+// LoadRows reads rows by the names of their findings. A file that is empty or does not exist has
+// none. It refuses any other JSON, which [SaveRow] would destroy.
 func LoadRows(file string) (map[string]Row, error) {
+	if err := recordKind.CheckNamed(file); err != nil {
+		return nil, err
+	}
+
 	rows := map[string]Row{}
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return rows, nil
 	}
-	if err == nil {
+	if err == nil && len(data) > 0 {
 		err = json.Unmarshal(data, &rows)
-	}
-	if err == nil && rows == nil {
-		err = errors.New("it is null")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not a record of findings: %w", file, err)

@@ -1,9 +1,8 @@
 package replay
 
 import (
+	"cmp"
 	"context"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -46,13 +45,9 @@ func (s ShrinkOptions) shrinkOnRealNodes(
 		return runCaseUntilFailure(ctx, c, env)
 	}
 
-	latest, linkErr := os.Readlink(filepath.Join(s.Results, "latest"))
+	before := runner.Latest(s.Results)
 	best, err := m.Minimize(ctx, c, stored)
-	if best.Result.Dir != "" {
-		runner.PointLatest(best.Result.Dir)
-	} else if linkErr == nil {
-		runner.PointLatest(filepath.Join(s.Results, latest))
-	}
+	runner.PointLatest(cmp.Or(best.Result.Dir, before))
 
 	out.Outcome = shrink.Outcome{Case: best.Case.ToShrinkCase(p), Tries: runs, Minimal: best.Minimal}
 	out.Result, out.Replays = best.Result, best.Replays

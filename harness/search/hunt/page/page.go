@@ -24,8 +24,16 @@ const PageFile = "hunt.html"
 //go:embed hunt.html
 var templateFile embed.FS
 
+var pageKind = report.PageKind("a page of a hunt", `[^<]*: a search of [^<]*`)
+
+// CheckPage returns an error if [WritePage] would replace anything but the page of a hunt.
+func CheckPage(dir string) error { return pageKind.Check(filepath.Join(dir, PageFile)) }
+
 // WritePage makes the page of a hunt in its folder.
 func WritePage(dir string, r result.Result) error {
+	if err := CheckPage(dir); err != nil {
+		return err
+	}
 	return report.WritePage(filepath.Join(dir, PageFile), templateFile, PageFile, huntPage{r})
 }
 

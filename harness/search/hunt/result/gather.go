@@ -55,6 +55,10 @@ type partCollector struct {
 // incompleteParts lists the numbers of the parts that are incomplete.
 func (c *partCollector) incompleteParts() (numbers []int, err error) {
 	for n := range c.referencePart.Plan.Parts {
+		if err := CheckPartFiles(c.dir, n); err != nil {
+			return nil, err
+		}
+
 		file := partFilePath(c.dir, n)
 		p, err := loadPart(file)
 		if err == nil {

@@ -44,9 +44,19 @@ type Lock struct {
 	checkpoint *campaign.Checkpoint
 }
 
+// CheckPartFiles returns an error if running a part would replace or remove anything in the folder
+// that a hunt has not written.
+func CheckPartFiles(dir string, number int) error {
+	file := partFilePath(dir, number)
+	return errors.Join(campaign.CheckPath(file), campaign.FileKind.Check(logPathFor(file)))
+}
+
 // LockPart locks a part in a folder, which it creates if needed. If the part is already locked, it
 // returns [campaign.ErrLocked] without waiting.
 func LockPart(dir string, number int) (*Lock, error) {
+	if err := CheckPartFiles(dir, number); err != nil {
+		return nil, err
+	}
 	c, err := campaign.Lock(partFilePath(dir, number))
 	if err != nil {
 		return nil, err
