@@ -1,10 +1,6 @@
 package compat
 
-import (
-	"os"
-	"path/filepath"
-	"testing"
-)
+import "testing"
 
 // The files in these tests are those of testdata/record/baselines.sh.
 
@@ -40,10 +36,6 @@ func TestStateWithARegressionIsContinued(t *testing.T) {
 	eachShopIn(t, "baselines.tar.gz", nil, func(s shop) {
 		s.expect(huntOfBuilds+"--state regression-state.json --seeds 1 --set defect=garbles --baseline defect=none",
 			1, "REGRESSION: ", "regression: phantom without faults")
-
-		if _, err := os.Stat(filepath.Join(s.dir, "regression-state.json.old")); err == nil {
-			s.Error("the state was set aside, want it to be read")
-		}
 	})
 }
 

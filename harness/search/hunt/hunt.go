@@ -101,7 +101,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p result.Part, err error) {
 	}
 
 	h.recordAndPrintOffer(&p.Plan)
-	earlier := h.loadState(&p.Plan)
+	earlier, err := h.loadState(&p.Plan)
+	if err != nil {
+		return p, err
+	}
 	for _, l := range earlier.Leads {
 		l.Text += " (from the hunt of " + l.Day + ")"
 		p.Tally.Leads = append(p.Tally.Leads, l.Lead)

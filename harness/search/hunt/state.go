@@ -14,8 +14,11 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt/result"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/verdict/failure"
 )
@@ -49,7 +52,8 @@ type oldFailure struct {
 	Provisional string `json:"provisional,omitempty"`
 }
 
-// readState returns the state in a file. It is empty if the file is missing, and after an error.
+// readState returns the state in a file. It is empty if the file is missing or empty, and after an
+// error.
 func readState(file, store string) (persistentState, error) {
 	s := persistentState{
 		Store:    store,
@@ -60,10 +64,16 @@ func readState(file, store string) (persistentState, error) {
 		Failures: map[string]oldFailure{},
 	}
 
-	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(file); errors.Is(err, fs.ErrNotExist) {
 		return s, nil
-	} else if err == nil && !info.Mode().IsRegular() {
+	}
+	switch info, err := os.Stat(file); {
+	case err != nil:
+		return s, err
+	case !info.Mode().IsRegular():
 		return s, errors.New("not a regular file")
+	case info.Size() == 0:
+		return s, nil
 	}
 
 	var read persistentState
@@ -72,7 +82,7 @@ func readState(file, store string) (persistentState, error) {
 		err = campaign.Decode(data, &read)
 	}
 	if err == nil && read.Store != store {
-		err = fmt.Errorf("%w: its store is %q", campaign.ErrOtherCampaign, read.Store)
+		err = fmt.Errorf("its store is %q", read.Store)
 	}
 	if err != nil {
 		return s, err
@@ -94,8 +104,11 @@ func readState(file, store string) (persistentState, error) {
 }
 
 // updateState changes the state in a file, which other hunts may have changed since it was read.
-// Other contents are moved to FILE.old.
+// It replaces only what [readState] accepts, and keeps a link.
 func updateState(file, store string, change func(*persistentState)) (err error) {
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target
+	}
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
@@ -109,19 +122,16 @@ func updateState(file, store string, change func(*persistentState)) (err error) 
 	// Where locks do not work, an update may be lost. The file is still replaced atomically.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	s, err := readState(file, store)
-	if errors.Is(err, campaign.ErrDamaged) || errors.Is(err, campaign.ErrOtherCampaign) {
-		err = os.Rename(file, file+".old")
-	}
 	if err != nil {
 		return err
 	}
 
 	change(&s)
-	c, err := campaign.Lock(file)
+	data, err := campaign.Encode(s)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.Save(s), c.Close())
+	return renameio.WriteFile(file, data, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(dir.Name()))
 }
 
 // applyEntry takes the next entry of a hunt's log.
@@ -226,12 +236,15 @@ func (h *Hunt) storeName() string {
 	return cmp.Or(name, "store")
 }
 
-// loadState reads the hunt's state, and adds its failures to the plan.
-func (h *Hunt) loadState(p *result.Plan) persistentState {
+// loadState reads the hunt's state, and adds its failures to the plan. It refuses a file that it
+// cannot read: that file may be the user's own, or may have held a regression.
+func (h *Hunt) loadState(p *result.Plan) (persistentState, error) {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
-		h.Progressf("ignoring the state in %s: %v", h.StateFile, err)
+		return s, fmt.Errorf("%w: --state %s is not a readable state file of %s (%s); name another file, or "+
+			"delete this one, which in CI is in the job's caches", program.ErrUsage, h.StateFile, h.storeName(), err.Error())
 	}
+
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
 	if settings := strings.Join(h.Job.Settings, ","); settings != "" && p.Image != "" { // they may have secrets
 		p.Image += fmt.Sprintf(" %04x", uint16(crc32.ChecksumIEEE([]byte(settings))))
@@ -240,7 +253,7 @@ func (h *Hunt) loadState(p *result.Plan) persistentState {
 	for name, f := range s.Failures {
 		p.Earlier[name] = f.Seen
 	}
-	return s
+	return s, nil
 }
 
 // saveState adds an entry to the state. A failure to do so does not change the hunt's result.

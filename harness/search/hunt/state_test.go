@@ -1,6 +1,7 @@
 package hunt
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/hunt/result"
+	"cartwheel/harness/search/program"
 )
 
 func TestHuntsAtOnceLoseNoUpdateOfTheState(t *testing.T) {
@@ -28,22 +30,55 @@ func TestHuntsAtOnceLoseNoUpdateOfTheState(t *testing.T) {
 	}
 }
 
-func TestDamagedOrForeignStateIsSetAside(t *testing.T) {
+func TestHuntRefusesAndKeepsFileThatIsNotItsState(t *testing.T) {
 	foreign, _ := campaign.Encode(persistentState{Store: "other", Rounds: 9})
-	for _, text := range []string{"", "notes", "{}", string(foreign), string(foreign[:40])} {
-		file := filepath.Join(t.TempDir(), "state.json")
-		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+	part, _ := campaign.Encode(result.Part{})
+	for _, text := range []string{"notes", "{}", string(foreign), string(foreign[:40]), string(part)} {
+		dir := t.TempDir()
+		file, link, dangling := filepath.Join(dir, "file"), filepath.Join(dir, "link"), filepath.Join(dir, "dangling")
+		err := errors.Join(os.WriteFile(file, []byte(text), 0o644), os.Symlink(file, link), os.Symlink("none", dangling))
+		if err != nil {
 			t.Fatal(err)
 		}
-		err := updateState(file, "s", func(s *persistentState) { s.Rounds++ })
-		old, _ := os.ReadFile(file + ".old")
-		if s, _ := readState(file, "s"); err != nil || s.Rounds != 1 || string(old) != text {
-			t.Errorf("%q: got %+v, %v; want a new state with one round, and the old file kept", text, s, err)
+
+		for _, name := range []string{file, link, dangling, dir} {
+			h := &Hunt{StateFile: name}
+			if _, err := h.loadState(new(result.Plan)); !errors.Is(err, program.ErrUsage) {
+				t.Errorf("%q in %s: got %v, want a usage error", text, name, err)
+			}
+			if err := updateState(name, "s", func(*persistentState) {}); err == nil {
+				t.Errorf("%q in %s: the state was saved, want an error", text, name)
+			}
+		}
+
+		got, _ := os.ReadFile(link)
+		if entries, _ := os.ReadDir(dir); string(got) != text || len(entries) != 3 {
+			t.Errorf("got %q among %v, want %q and no further file", got, entries, text)
 		}
 	}
+}
 
-	if err := updateState(t.TempDir(), "s", func(*persistentState) {}); err == nil {
-		t.Error("a folder was replaced")
+func TestUpdateStateKeepsLinkAndNeighbors(t *testing.T) {
+	t.Chdir(t.TempDir())
+	neighbors := []string{"state.old", "link.old", "state.tmp/notes"}
+	err := errors.Join(os.Mkdir("state.tmp", 0o755), os.WriteFile("state", nil, 0o644), os.Symlink("state", "link"))
+	for _, name := range neighbors {
+		err = errors.Join(err, os.WriteFile(name, []byte("mine"), 0o644))
+	}
+	for _, name := range []string{"link", "state", "link"} {
+		err = errors.Join(err, updateState(name, "s", func(s *persistentState) { s.Rounds++ }))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if s, err := readState("state", "s"); err != nil || s.Rounds != 3 {
+		t.Errorf("got %d rounds (%v) in the link's target, want 3", s.Rounds, err)
+	}
+	for _, name := range neighbors {
+		if got, err := os.ReadFile(name); string(got) != "mine" {
+			t.Errorf("%s: got %q (%v), want it unchanged", name, got, err)
+		}
 	}
 }
 
