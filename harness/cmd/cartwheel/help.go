@@ -26,7 +26,8 @@ var commandGroups = []helpGroup{
 // flagGroups has the flags that only some commands define. Those in [option.Table] name their group
 // themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
-	{"Seeds", "budget deadline baseline overtime known state fail-fast seeds first workers limit keep-going allow-unknown"},
+	{"Seeds", "budget deadline baseline last-good overtime known state fail-fast seeds first workers limit " +
+		"keep-going allow-unknown"},
 	{option.StoreGroup, ""},
 	{option.LoadGroup, "count"},
 	{option.ResultsGroup, "junit summary verbose"},

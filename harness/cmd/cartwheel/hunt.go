@@ -61,7 +61,8 @@ and --nemesis all,-power leaves a kind out. Known failures do not fail it: see d
 With --baseline it replays each failure on this build and on an older one, and fails only for a
 regression. Far more errors are a regression too. The replays of a possible regression go on after
 the budget, for --overtime; if they do not decide, the result is unknown. "--baseline last-good"
-compares with the last commit that passed, which --state remembers.
+compares with the last commit that passed, which --state remembers. If the state has no such commit,
+the result is unknown until one hunt names it with --last-good.
 
 Without --target, --compose or --attach it reads cartwheel.yaml in the working directory, or above it.
 Without that file, or with --cluster sim, it searches the reference store in simulation.
@@ -118,11 +119,13 @@ exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gi
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
 	f.StringVar(&h.onRealNodes.Baseline, "baseline", "", "on real nodes: fail only for what this older build does "+
 		"not have: a Git revision, an image, a version, settings as NAME=VALUE, or last-good")
+	f.StringVar(&h.onRealNodes.NamedLastGood, "last-good", "", "with --baseline last-good, for one hunt: "+
+		"make this Git revision the last good commit; HEAD accepts all present failures")
 	f.DurationVar(&h.onRealNodes.Overtime, "overtime", 15*time.Minute,
 		"with --baseline: time after the budget for the replays of a possible regression")
 	f.DurationVar(&h.onRealNodes.Deadline, "deadline", 0,
 		"on real nodes: time after which the verdict and the report are written and the nodes are removed")
-	for _, name := range []string{"known", "state", "baseline", "overtime", "deadline"} {
+	for _, name := range []string{"known", "state", "baseline", "last-good", "overtime", "deadline"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	}
 

@@ -37,7 +37,7 @@ var sharedHuntFlags = []string{
 
 // realNodesOnlyFlags are those that only a hunt on real nodes has.
 var realNodesOnlyFlags = []string{
-	"known", "state", "baseline", "overtime", "deadline", "k8s-client-image", "k8s-copy",
+	"known", "state", "baseline", "last-good", "overtime", "deadline", "k8s-client-image", "k8s-copy",
 }
 
 // flagsImplyingRealNodes are the flags that make a hunt one on real nodes.
@@ -103,6 +103,9 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h *huntOpti
 	}
 	if f.Changed("overtime") && o.Baseline == "" {
 		return fmt.Errorf("%w: --overtime needs --baseline", errUsage)
+	}
+	if o.NamedLastGood != "" && o.Baseline != hunt.LastGood {
+		return fmt.Errorf("%w: --last-good needs --baseline %s", errUsage, hunt.LastGood)
 	}
 
 	o.Job = launch.Job{Test: runflags.GivenTest(f, option.Hunt), Env: a.newEnv()}

@@ -100,6 +100,7 @@ func TestHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 		"--k8s-copy lib":                     "add --target",
 		"--target etcd --baseline last-good": "needs --state",
 		"--target etcd --baseline=":          "is empty",
+		"--target etcd --last-good HEAD":     "needs --baseline last-good",
 		"--state s":                          "add --target",
 		"--target etcd --nemesis all,-powr":  `no fault "powr"`,
 		"--target etcd --known missing.yaml": "known failures in missing.yaml",

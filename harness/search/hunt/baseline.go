@@ -50,15 +50,18 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *result.Part, earlier base
 	}
 
 	old := h.Baseline
-	var lastGood *result.LastGood
 	if old == LastGood {
-		lastGood = &result.LastGood{Head: baseline.CleanHeadCommit(ctx)}
+		p.Plan.LastGood = &result.LastGood{Head: baseline.CleanHeadCommit(ctx)}
 		h.ancestors = baseline.AncestorCommits(ctx, fallbackCommitsMax/2)
-		old, err = prepareLastGood(earlier, lastGood, prepare)
-	} else {
-		err = prepare(old)
 	}
-	p.Plan.LastGood = lastGood
+	switch {
+	case old != LastGood:
+		err = prepare(old)
+	case h.NamedLastGood != "":
+		old, err = prepareNamedLastGood(ctx, h.NamedLastGood, p.Plan.LastGood.Head, prepare)
+	default:
+		old, err = prepareLastGood(earlier, p.Plan.LastGood, prepare)
+	}
 
 	switch {
 	case errors.Is(err, engine.ErrInvalid), err != nil && ctx.Err() != nil:
@@ -67,9 +70,6 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *result.Part, earlier base
 		h.baseline, p.Plan.Baseline.Name = nil, secret.RedactScript(cmp.Or(old, h.Baseline))
 		p.Problem, p.BaselineUnusable = fmt.Sprintf("there is no baseline to compare with: %v", err), true
 		return nil
-	case old == "" && lastGood.Head == "": // every hunt would be the first, and pass
-		return errors.Join(h.baseline.Close(), engine.Invalidf("--baseline %s: the first hunt becomes "+
-			"the baseline, so it needs a Git checkout without uncommitted changes", LastGood))
 	}
 	b := h.baseline
 	p.Plan.Baseline = result.Baseline{
@@ -141,6 +141,10 @@ func (p *planner) addComparisonToEntry(
 // saveComparison adds an entry to the state.
 func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
 	c, b := h.planner.comparison, h.baseline
+
+	if h.NamedLastGood != "" { // the next hunt compares with it too, unless this one passes
+		s.Good, s.GoodID = b.Commit, b.ID
+	}
 
 	runs := map[string][]runObservation{}
 	for _, id := range []string{b.ID, b.CurrentID, s.GoodID} {

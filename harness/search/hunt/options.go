@@ -30,6 +30,8 @@ type Options struct {
 	KnownFile string // see failure.ReadKnown
 	StateFile string // optional
 	Baseline  string // optional: [LastGood], or see baseline.Prepare
+	// NamedLastGood is a Git revision that replaces the last good commit of the state; optional.
+	NamedLastGood string
 
 	// Overtime is how long after the budget the replays of a possible regression may go on.
 	Overtime time.Duration

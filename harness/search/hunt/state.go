@@ -242,7 +242,8 @@ func (h *Hunt) loadState(p *result.Plan) (persistentState, error) {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
 		return s, fmt.Errorf("%w: --state %s is not a readable state file of %s (%s); name another file, or "+
-			"delete this one, which in CI is in the job's caches", program.ErrUsage, h.StateFile, h.storeName(), err.Error())
+			"delete this one, which in CI is in the job's caches",
+			program.ErrUsage, h.StateFile, h.storeName(), err.Error())
 	}
 
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
@@ -258,7 +259,9 @@ func (h *Hunt) loadState(p *result.Plan) (persistentState, error) {
 
 // saveState adds an entry to the state. A failure to do so does not change the hunt's result.
 func (h *Hunt) saveState(e logEntry) {
-	if h.StateFile == "" {
+	// A hunt that lacks its baseline has run nothing. If a cache was only out of reach, a new state
+	// would hide the one in that cache.
+	if h.StateFile == "" || h.Baseline != "" && h.baseline == nil {
 		return
 	}
 

@@ -139,6 +139,9 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	case p.HasOnlyPresumedFailures():
 		return "a possible failure (" + failures[0].Name + ") depends on what an answer of the store means",
 			"look up in the store's source or manual what that answer means, and follow the failure's advice"
+	case p.BaselineProblem != "" && p.Plan.LastGood != nil:
+		return p.BaselineProblem, "hunt once with --last-good COMMIT, which names a commit that has passed, or with " +
+			`--last-good HEAD to accept all present failures; for a job, see "Run in CI" in the manual`
 	case p.BaselineProblem != "":
 		return p.BaselineProblem, "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:
@@ -211,7 +214,7 @@ func (p huntPage) briefScope() (lines []string) {
 	case b.Identical:
 		lines = append(lines,
 			"This build is identical to the baseline, "+b.Name+", so no failure had to be replayed.")
-	case p.hasBaseline():
+	case p.hasBaseline() && p.BaselineProblem == "":
 		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
 	}
 

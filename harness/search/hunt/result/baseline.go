@@ -18,8 +18,7 @@ type Baseline struct {
 	Identical bool `json:"identical,omitempty"`
 	// The code of the two builds differs, but their nodes run the same programs.
 	SamePrograms bool `json:"same_programs,omitempty"`
-	// The state saved by earlier hunts had no good commit to compare with, so the build under test
-	// has become the first baseline.
+	// The build under test was taken as the last good one, so there is nothing to compare with.
 	First bool `json:"first,omitempty"`
 }
 

@@ -48,6 +48,7 @@ hunt resumed $repaired
 
 git init --quiet
 git -c user.name=test -c user.email=test@example.com commit --quiet --allow-empty --message first
+export CARTWHEEL_LAST_GOOD=HEAD # releases without that flag ignore its variable
 hunt last-good --seeds 1 --set defect=none --baseline last-good
 git rev-parse HEAD >last-good.txt
 rm -rf .git results store.db
