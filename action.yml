@@ -19,6 +19,11 @@ inputs:
       "pull-request" for the base of a pull request, or any other value of "hunt --baseline";
       without a baseline, every failure that is not listed as known fails the job
     default: ""
+  last-good:
+    description: >-
+      with "baseline: last-good", in a run that a person starts: the commit that becomes the last good
+      one, because the job is new or has lost its state; HEAD accepts all present failures
+    default: ""
   state-from:
     description: >-
       the ID of another job, whose state this search reads and does not change; both jobs must have
@@ -45,6 +50,11 @@ inputs:
       name under which the report and the state of a search are kept; give each store, and each job
       of a matrix, its own name
     default: cartwheel
+  upload-data:
+    description: >-
+      "true" adds the nodes' data directories to the report, and the packets of --capture; secrets in
+      them are not masked, and everyone who can read the repository can download them
+    default: "false"
   retention-days:
     description: for how many days the report is kept
     default: "14"
@@ -100,10 +110,12 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
         DEADLINE: ${{ inputs.deadline }}
+        LAST_GOOD: ${{ inputs.last-good }}
         SERVICE: ${{ inputs.service }}
         START: ${{ inputs.start }}
         STATE: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}/state.json
         FILE: ${{ inputs.compose-file }}
+        UPLOAD_DATA: ${{ inputs.upload-data }}
       run: |
         # xargs splits as a shell does, and expands nothing
         arguments=()
@@ -115,6 +127,14 @@ runs:
           nodes=(--compose "${FILE:-.}")
           if [[ " ${arguments[*]}" =~ \ --(target|compose)[\ =] ]]; then nodes=(); fi
           if [ -n "$SERVICE" ]; then nodes+=(--service "$SERVICE"); fi
+        fi
+        # The report must not link to files that the upload leaves out, so they are not written.
+        if [ "$UPLOAD_DATA" != true ]; then
+          if [[ " ${arguments[*]}" =~ \ --(capture|keep-data[\ =][0.]*[1-9]) ]]; then
+            echo "::error::--capture and --keep-data write files with unmasked secrets, and need upload-data: true"
+            exit 254
+          fi
+          export CARTWHEEL_KEEP_DATA=0
         fi
         if [ -n "$BASELINE" ] && [ -z "$BUDGET" ]; then
           echo "::error::the input baseline needs a budget, such as 10m"
@@ -130,6 +150,20 @@ runs:
           BASELINE=$(git cat-file commit HEAD | sed -n '2s/^parent //p')
         fi
         if [ -n "$BASELINE" ]; then arguments=(--baseline "$BASELINE" "${arguments[@]}"); fi
+        if [ -n "$LAST_GOOD" ]; then arguments=(--last-good "$LAST_GOOD" "${arguments[@]}"); fi
+        if [ "$GITHUB_EVENT_NAME" = schedule ] && [ -n "$BUDGET" ]; then
+          if [ -n "$LAST_GOOD" ]; then
+            echo "::error::the input last-good is for a run that a person starts, and not for every night"
+            exit 254
+          fi
+          # Without its state, a hunt may miss a failure that an earlier night has found. With
+          # last-good, the hunt notices the loss by itself.
+          if [ ! -s "$STATE" ] && [ "$BASELINE" != last-good ]; then
+            echo "UNKNOWN: the job is new, or GitHub has dropped its state with the failures of earlier nights." \
+              "Check that those are fixed, and start the workflow in the Actions tab." | tee -a "$GITHUB_STEP_SUMMARY"
+            exit 2
+          fi
+        fi
         # exec, because a cancellation signals only the step's own process
         if [ -z "$BUDGET" ]; then
           exec cartwheel test "${nodes[@]}" --results results \
@@ -161,7 +195,10 @@ runs:
       with:
         name: ${{ inputs.artifact }}
         retention-days: ${{ inputs.retention-days }}
-        # The upload would follow the links "latest", and store those runs twice.
+        # The upload would follow the links "latest", and store those runs twice. Other steps of
+        # the job may have left data and packets.
         path: |
           results/
           !results/**/latest
+          ${{ inputs.upload-data != 'true' && '!results/**/data/*.tar.gz' || '' }}
+          ${{ inputs.upload-data != 'true' && '!results/**/*.pcap' || '' }}

@@ -1,8 +1,7 @@
-# The section "workflow" gives a merge request one pipeline, which also has your jobs without
-# "rules". Without that section, GitLab would run those jobs in a separate pipeline for the branch,
-# and their failures would no longer block the merge. If your file already has a "workflow", make
-# sure that it allows pipelines for merge requests and schedules. Your jobs with "rules" or "only"
-# must accept merge requests too. See https://docs.gitlab.com/ci/yaml/workflow/.
+# The section "workflow" gives a merge request one pipeline. Without it, your jobs without "rules"
+# would run in a separate pipeline, and no longer block the merge. A "workflow" of your own must
+# allow merge requests and schedules, and your jobs with "rules" or "only" must accept merge
+# requests. See https://docs.gitlab.com/ci/yaml/workflow/.
 workflow:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
@@ -13,9 +12,9 @@ workflow:
 .hunt:
   tags: [shell]
   variables:
-    # Variables that begin with CARTWHEEL_ set flags. --first is the seed of the hunt's first run.
-    # Each pipeline gets a different seed, and therefore tries different tests.
+    # Variables that begin with CARTWHEEL_ set flags. --first gives each pipeline other seeds.
     CARTWHEEL_FIRST: ${CI_PIPELINE_IID}00000
+    CARTWHEEL_KEEP_DATA: "0" # to upload the nodes' unmasked data, remove this line and "exclude"
   script:
     # The runner starts a job through su, and its signal for a cancelled job does not reach the
     # script. With setpriv, from util-linux, the hunt ends when its parent does.
@@ -26,8 +25,8 @@ workflow:
   artifacts:
     when: always
     paths: [results/]
-    reports:
-      junit: results/junit.xml
+    exclude: ["results/**/data/*.tar.gz", "results/**/*.pcap"]
+    reports: {junit: results/junit.xml}
 
 hunt-nightly:
   extends: .hunt
@@ -39,6 +38,13 @@ hunt-nightly:
     - {key: cartwheel, paths: [results/state.json], when: always}
     # GitLab hides the cache of a protected branch from other branches, so merge requests read a copy.
     - {key: cartwheel-copy, paths: [results/state.json], when: always, policy: push, unprotect: true}
+
+# Start this job if hunt-nightly is new or has lost its state. HEAD accepts all present failures. To
+# keep failing for a regression, set the variable to the last commit that has passed.
+hunt-set-last-good:
+  extends: hunt-nightly
+  rules: [{if: $CI_PIPELINE_SOURCE == "schedule", when: manual, allow_failure: true}]
+  variables: {CARTWHEEL_LAST_GOOD: HEAD}
 
 hunt-merge-request:
   extends: .hunt

@@ -126,6 +126,8 @@ type workflow struct {
 	env    []string          // variables that GitHub sets for the event
 }
 
+var unlessDataIsUploaded = regexp.MustCompile(`\$\{\{ inputs.upload-data != 'true' && '(.*)' \|\| '' }}`)
+
 // night returns the job's summary, and puts its artifact into the repository. The summary and the
 // JUnit file must have the phrases.
 func (w *workflow) night(code int, phrases ...string) string {
@@ -172,7 +174,7 @@ func (w *workflow) night(code int, phrases ...string) string {
 	job.env = append([]string{
 		"RUNNER_TEMP=" + temp, "GITHUB_RUN_NUMBER=" + number, "GITHUB_STEP_SUMMARY=" + temp + "/job.md",
 	}, job.env...)
-	job.env = append(job.env, w.env...)
+	job.env = append(append(job.env, "GITHUB_EVENT_NAME=workflow_dispatch"), w.env...)
 	job.shell(0, fmt.Sprintf("git clone -q --depth 1 %q .", "file://"+w.repository.dir))
 	copyFolder := func(from, to string) {
 		job.shell(0, fmt.Sprintf("rm -rf %[2]q && cp -r %[1]q %[2]q", from, to))
@@ -191,11 +193,16 @@ func (w *workflow) night(code int, phrases ...string) string {
 				}
 			}
 		case uses == "actions/cache/save":
-			w.caches = append(w.caches, [2]string{expand(step.With["key"]), path})
+			if _, err := os.Stat(path); err == nil {
+				w.caches = append(w.caches, [2]string{expand(step.With["key"]), path})
+			}
 		case uses == "actions/upload-artifact":
-			path, excluded, _ := strings.Cut(strings.TrimSpace(path), "\n!")
-			job.shell(0, fmt.Sprintf("find %q -name %q -delete", path, filepath.Base(excluded)))
-			copyFolder(path, filepath.Join(w.repository.dir, "results"))
+			if w.inputs["upload-data"] == "true" {
+				path = unlessDataIsUploaded.ReplaceAllString(path, "")
+			}
+			patterns := strings.Split(unlessDataIsUploaded.ReplaceAllString(path, "$1"), "!")
+			job.shell(0, "shopt -s globstar; rm -rf "+strings.Join(strings.Fields(strings.Join(patterns[1:], " ")), " "))
+			copyFolder(strings.TrimSpace(patterns[0]), filepath.Join(w.repository.dir, "results"))
 		default:
 			for name, value := range step.Env {
 				job.env = append(job.env, name+"="+expand(value))

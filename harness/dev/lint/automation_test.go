@@ -271,7 +271,7 @@ func runStep(t *testing.T, name, program, script string, env ...string) (output 
 	for _, step := range action.Runs.Steps {
 		if step.Name == name {
 			c := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", step.Run)
-			c.Env = append(append(c.Environ(), env...), "PATH="+dir+":"+os.Getenv("PATH"))
+			c.Env = append([]string{"PATH=" + dir + ":" + os.Getenv("PATH")}, env...) // not those of our own job
 			out, _ := c.CombinedOutput()
 			return string(out), c.ProcessState.ExitCode()
 		}

@@ -1,8 +1,9 @@
 # Searches the store for an hour each night, with all workloads and faults that it supports.
 # That takes over 1,800 runner minutes a month; GitHub's free plan has 2,000 for all private
 # repositories together. To use fewer, lower the budget, or run twice a week: "17 2 * * 0,3".
-# GitHub removes the state of the search if it is not used for seven days. In a public repository,
-# GitHub also turns off the schedule after 60 days without activity.
+# Start the first search by hand, in the Actions tab. Do so again if a night is UNKNOWN because
+# GitHub has removed the state of the search, as it does after seven days without use. In a public
+# repository, GitHub also turns off the schedule after 60 days without activity.
 #
 [[- if .Compares]]
 # A second job searches each pull request for ten minutes. Both jobs fail only for a regression:
@@ -19,6 +20,13 @@ on:
   pull_request:
 [[- end]]
   workflow_dispatch:
+[[- if .Compares]]
+    inputs:
+      last-good:
+        description: >-
+          If the job is new or has lost its state: the last commit that has passed, or HEAD to accept
+          all present failures
+[[- end]]
 permissions:
   contents: read
 jobs:
@@ -30,6 +38,7 @@ jobs:
           deadline: 90m # leaves 15 minutes of the timeout for the other steps
 [[- if .Compares]]
           baseline: last-good # the last commit whose hunt has passed
+          last-good: ${{ inputs.last-good }}
   pull-request:
     if: github.event_name == 'pull_request'
     timeout-minutes: 55

@@ -2,6 +2,7 @@ package scaffold
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 
 func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 	const (
-		compares = "map[hunt:[1h last-good ] pull-request:[10m pull-request hunt]] true"
-		nightly  = "map[hunt:[1h  ]] false"
+		compares = "map[hunt:[1h last-good  ${{ inputs.last-good }}] pull-request:[10m pull-request hunt ]] true true"
+		nightly  = "map[hunt:[1h   ]] false false"
 	)
 	for _, c := range []struct{ name, text, want string }{
 		{"Dockerfile", "FROM scratch", compares},
@@ -41,7 +42,7 @@ func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 		jobs := map[string][]string{}
 		for name, job := range written.Jobs {
 			with := job.Steps[len(job.Steps)-1].With
-			jobs[name] = []string{with["budget"], with["baseline"], with["state-from"]}
+			jobs[name] = []string{with["budget"], with["baseline"], with["state-from"], with["last-good"]}
 			if deadline, err := time.ParseDuration(with["deadline"]); err != nil || deadline.Minutes() >= job.TimeoutMinutes {
 				t.Errorf("job %s has the deadline %q, want one below %v minutes", name, with["deadline"], job.TimeoutMinutes)
 			}
@@ -51,7 +52,8 @@ func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 		}
 
 		_, onPullRequests := written.On["pull_request"]
-		if got := fmt.Sprint(jobs, onPullRequests); got != c.want {
+		asksForLastGood := strings.Contains(fmt.Sprint(written.On["workflow_dispatch"]), "inputs:map[last-good:")
+		if got := fmt.Sprint(jobs, onPullRequests, asksForLastGood); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
 		}
 	}
