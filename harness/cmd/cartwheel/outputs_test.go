@@ -184,9 +184,9 @@ func TestOutputCasesHaveEveryFlagThatNamesAPath(t *testing.T) {
 	// exclusively, or into folders that such a command has made.
 	untested := []string{
 		"anomaly --results", "findings --results", "mutants --results", "mutants --resume", "regress --results",
-		"regress --save", "sim --shrink-in", "hunt --state",
+		"regress --save", "sim --shrink-in",
 	}
-	listed := slices.Concat(notOutputs, untested)
+	listed := slices.Concat(notOutputs, untested, []string{"hunt --state"}) // it has a test of its own
 	for _, c := range outputCases {
 		listed = append(listed, c.flag())
 	}
@@ -237,6 +237,27 @@ func TestReportKeepsTheHistoriesInItsFolder(t *testing.T) {
 	putFile(t, "out/index.html",
 		regexp.MustCompile(`<meta name="history-copy".*\n`).ReplaceAllString(readFiles(t)["out/index.html"], ""))
 	mustWork(t, imported+"stale.jsonl --report out")
+}
+
+// Only a hunt on real nodes has a state, so this test needs a store.
+func TestStateReplacesOnlyEarlierState(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs hunts")
+	}
+	hunt := "hunt --seeds 1 --shrink 0 " + strings.Join(inQueueProject(t, true), " ")
+	putFile(t, "empty", "")
+	mustWork(t, hunt+" --state empty --folder other")
+	mustWork(t, hunt+" --state empty")
+
+	putFile(t, "mine.json", usersText)
+	mustSucceed(t, os.Symlink("mine.json", "link"))
+	before := readFiles(t)
+	for _, path := range []string{"redis_client.py", "mine.json", "link", "other", "other/part-0.json"} {
+		expectOutput(t, strings.Fields(hunt+" --state "+path), exitUsage, "--state "+path+" is not")
+	}
+	if diff := cmp.Diff(before, readFiles(t)); diff != "" {
+		t.Errorf("the refused hunts have changed files (-before +after):\n%s", diff)
+	}
 }
 
 func TestSummaryIsAppendedToMarkdown(t *testing.T) {
