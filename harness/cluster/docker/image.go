@@ -12,7 +12,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -22,6 +21,7 @@ import (
 	"github.com/docker/docker/client"
 
 	recipes "cartwheel/docker"
+	"cartwheel/internal/gocommand"
 )
 
 // storeUser is the unprivileged user that owns the data directory in store.Dockerfile.
@@ -115,10 +115,8 @@ func compile(ctx context.Context, root string, b Build, arch string) ([]byte, er
 		args = append(args, "-overlay", overlay)
 	}
 
-	cmd := exec.CommandContext(ctx, "go", append(args, b.mainPackage())...)
-	cmd.Dir = root
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-	if output, err := cmd.CombinedOutput(); err != nil {
+	args = append(args, b.mainPackage())
+	if output, err := gocommand.Run(ctx, root, gocommand.StaticLinux(arch), args...); err != nil {
 		return nil, fmt.Errorf("go build %s: %w\n%s", b.mainPackage(), err, output)
 	}
 	return os.ReadFile(out)

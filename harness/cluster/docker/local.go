@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"cartwheel/internal/gocommand"
 )
 
 // A Local is a program on this machine.
@@ -93,10 +95,11 @@ func (l Local) isPackage() bool {
 	return err == nil && info.IsDir()
 }
 
+// goCommand is for queries. A build needs [gocommand.Run].
 func (l Local) goCommand(ctx context.Context, arch string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = l.Path
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	cmd.Env = append(cmd.Environ(), gocommand.StaticLinux(arch)...)
 	return cmd
 }
 
@@ -116,8 +119,8 @@ func (l Local) loadBinary(ctx context.Context, arch string) (binary []byte, err 
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
 	out := filepath.Join(dir, "program")
-	cmd := l.goCommand(ctx, arch, "build", "-tags="+l.Tags, "-o", out, ".")
-	if output, err := cmd.CombinedOutput(); err != nil {
+	output, err := gocommand.Run(ctx, l.Path, gocommand.StaticLinux(arch), "build", "-tags="+l.Tags, "-o", out, ".")
+	if err != nil {
 		return nil, fmt.Errorf("go build: %w\n%s%s", err, bytes.TrimSpace(output), l.cgoAdvice(ctx, arch))
 	}
 	return os.ReadFile(out)

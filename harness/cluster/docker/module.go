@@ -8,11 +8,12 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"cartwheel/internal/gocommand"
 )
 
 // goProgressLines matches the go command's lines of progress. Hundreds of them may precede an
@@ -76,15 +77,13 @@ func (m Module) compile(ctx context.Context, arch string) (binary []byte, versio
 	// Since Go 1.27, golang.org/x/net/http2 wraps net/http by default, and its first such version
 	// lacks names that gRPC needs. The tag keeps the original implementation.
 	tags := strings.TrimSuffix("http2legacy,"+m.Tags, ",")
+	env := append(gocommand.StaticLinux(arch), "GOWORK=off")
 	for _, args := range [][]string{
 		{"mod", "init", "image"},
 		{"get", m.Package + "@" + m.Version},
 		{"build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-tags=" + tags, "-o", "program", m.Package},
 	} {
-		cmd := exec.CommandContext(ctx, "go", args...)
-		cmd.Dir = dir
-		cmd.Env = append(cmd.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-		if output, err := cmd.CombinedOutput(); err != nil {
+		if output, err := gocommand.Run(ctx, dir, env, args...); err != nil {
 			output = goProgressLines.ReplaceAll(output, nil)
 			return nil, "", fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(output))
 		}

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/program"
+	"cartwheel/internal/gocommand"
 )
 
 // commandPackage is the command's package, relative to the root of a checkout.
@@ -63,11 +64,9 @@ func (c *Checkout) build(ctx context.Context, overlay string) (binary string, er
 	}
 
 	binary = filepath.Join(dir, "cartwheel")
-	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w",
-		"-overlay", overlay, "-o", binary, commandPackage)
-	build.Dir = c.Root
-	build.Env = append(build.Environ(), "CGO_ENABLED=0")
-	if output, err := build.CombinedOutput(); err != nil {
+	output, err := gocommand.Run(ctx, c.Root, []string{"CGO_ENABLED=0"}, "build", "-trimpath",
+		"-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-overlay", overlay, "-o", binary, commandPackage)
+	if err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, output)
 	}
 	return binary, nil

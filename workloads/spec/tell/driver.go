@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/internal/gocommand"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -113,7 +114,7 @@ func (sr suiteRunner) buildSuite(ctx context.Context, dir string) ([]spec, error
 		return nil, err
 	}
 	link := append([]string{"test", "-c", "-vet=off", "-ldflags=-s", "-o", binary}, files...)
-	if output, err := exec.CommandContext(ctx, "go", link...).CombinedOutput(); err != nil {
+	if output, err := gocommand.Run(ctx, "", nil, link...); err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, output)
 	}
 	return sr.listSpecs(spec{dir: dir, binary: binary})
