@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"cartwheel/harness"
@@ -34,12 +35,20 @@ var ErrUsage = errors.New("wrong usage")
 const interruptGracePeriod = 2 * time.Minute
 
 // CommandWithoutEnvConfig returns a child process that is configured only by its arguments:
-// CARTWHEEL_ variables are removed from its environment.
+// CARTWHEEL_ variables are removed from its environment. If ctx ends, the child is interrupted, and
+// gets time to clean up.
 func CommandWithoutEnvConfig(ctx context.Context, binary string, args ...string) *exec.Cmd {
 	child := exec.CommandContext(ctx, binary, args...)
 	child.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return strings.HasPrefix(variable, "CARTWHEEL_")
 	})
+
+	// If the child has also got the signal that has ended ctx, it takes this one for a copy.
+	child.Cancel = func() error {
+		_ = child.Process.Signal(syscall.SIGTERM) // it may have ended
+		return os.ErrProcessDone                  // so that its exit code counts
+	}
+	child.WaitDelay = interruptGracePeriod
 	return child
 }
 
@@ -52,9 +61,6 @@ func RunInOtherBuild(
 	// The command lines that the child prints must name this program, not the temporary build.
 	child.Args[0] = os.Args[0]
 	child.Stdout, child.Stderr = out, stderr
-	// An interrupt from a terminal reaches the child directly. Do not send another, because a
-	// second interrupt would end the child without cleanup.
-	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, interruptGracePeriod
 	verdict, err := verdictFromExit(child.Run())
 	if err != nil {
 		return "", fmt.Errorf("cartwheel %s: %w", args[0], err)

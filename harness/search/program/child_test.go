@@ -1,7 +1,9 @@
 package program
 
 import (
+	"context"
 	"errors"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,5 +28,23 @@ func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
 	}
 	if _, err := test(`exit 254`); !errors.Is(err, ErrUsage) {
 		t.Errorf("wrong usage: got %v; want ErrUsage", err)
+	}
+}
+
+// cancelOnWrite ends a context as soon as a child has printed something.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) Write(p []byte) (int, error) {
+	cancel()
+	return len(p), nil
+}
+
+func TestChildIsInterruptedIfOnlyItsParentGetsASignal(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	const script = `trap 'exit 2' TERM; echo started; while sleep 0.1; do :; done`
+
+	got, err := RunInOtherBuild(ctx, cancelOnWrite(cancel), io.Discard, "sh", "-c", script)
+	if got != harness.Unknown || err != nil {
+		t.Errorf("got %q, %v; want the verdict with which the child ends after a signal", got, err)
 	}
 }
