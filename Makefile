@@ -15,6 +15,8 @@ RESULTS ?= $(CURDIR)/results
 export CLUSTER SEED TIME FOCUS STORES SHORT RESULTS
 
 scripts := harness/dev/make
+# Only recipes need this shell, and $(shell) is faster without it.
+%: SHELL := $(scripts)/shell.sh
 # The flags of commands that write results.
 run_flags = --results "$(RESULTS)" $(if $(SEED),--seed $(SEED))
 # For tests whose length depends on TIME or SEEDS, which have no upper limit.

@@ -1,7 +1,3 @@
-// These tests only start other programs, so "make test NAME=race" need not repeat them.
-
-//go:build !race
-
 package lint
 
 import (
@@ -75,10 +71,10 @@ func newFakeCheckout(t *testing.T) fakeCheckout {
 	return f
 }
 
-// make runs make with the words of a command, and returns the calls of fake programs. fail is the
-// number of the call that fails, or 0. As in make 3.81, the shell gets no options. As in WSL, the
-// environment has a NAME.
-func (f fakeCheckout) make(fail int, command string) (calls []string, output string, err error) {
+// command returns make with the words of a command. fail is the number of the call of a fake program
+// that fails, or 0. As in make 3.81, the shell gets no options. As in WSL, the environment has a
+// NAME.
+func (f fakeCheckout) command(fail int, command string) *exec.Cmd {
 	f.write("calls", "")
 	c := exec.CommandContext(f.t.Context(), "make",
 		append(strings.Fields(command), ".SHELLFLAGS=-c", "RACE=-race", "BUILDS=a,b", "CLUSTER=sim")...)
@@ -87,7 +83,12 @@ func (f fakeCheckout) make(fail int, command string) (calls []string, output str
 		"PATH=" + filepath.Join(f.dir, "path") + ":" + os.Getenv("PATH"),
 		"CALLS=" + filepath.Join(f.dir, "calls"), "FAIL=" + strconv.Itoa(fail), "NAME=sim",
 	}
-	out, err := c.CombinedOutput()
+	return c
+}
+
+// make runs that command, and returns the calls of fake programs.
+func (f fakeCheckout) make(fail int, command string) (calls []string, output string, err error) {
+	out, err := f.command(fail, command).CombinedOutput()
 
 	log, readErr := os.ReadFile(filepath.Join(f.dir, "calls"))
 	if readErr != nil {
