@@ -28,8 +28,7 @@ changes = $(if $(shell git status --porcelain 2>/dev/null), with changes)
 commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
-# SHORT=1 leaves the slowest cases out of mutants and of the tests named docker, end-to-end, install,
-# slow and race, and the vet for macOS out of lint.
+# SHORT=1 leaves out the tests that are marked as slow, all seeded bugs but one, and the vet for macOS.
 docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
 	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
@@ -99,11 +98,11 @@ test/changed: go ## run the quick tests of the packages that differ from BASE (d
 	@$(scripts)/test.sh changed $(or $(BASE),HEAD)
 
 .PHONY: test/sim
-test/sim: go ## run all workloads and faults in simulation, and hunts of fake stores
+test/sim: go ## run all tests of the simulator, the workloads and hunts
 	@$(scripts)/test.sh sim
 
 .PHONY: test/slow
-test/slow: go ## run the slow tests: commands, compatibility, and the checkers' matrices of defects
+test/slow: go ## run all other tests that need no Docker, also the slow ones
 	@$(scripts)/test.sh slow
 
 .PHONY: test/race
@@ -174,7 +173,7 @@ suite/chaos: go ## test the reference store under all kinds of faults at once
 	@$(scripts)/suites.sh chaos 1
 
 .PHONY: nightly
-nightly: build ## run the nightly CI job: exhaustive tests, two suites, a hunt for TIME (default 20m)
+nightly: build ## run the nightly CI job: a seventh of the long tests, and a hunt for TIME (10m)
 	@$(scripts)/nightly.sh
 
 .PHONY: suite/stores
@@ -201,7 +200,7 @@ test/vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2
 
 .PHONY: test/ssh
 test/ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
-	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 40m ./harness/cluster/ssh
+	@$(docker_test) ./harness/cluster/ssh
 
 .PHONY: test/kubernetes
 test/kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker
@@ -210,12 +209,11 @@ test/kubernetes: build ## test the Kubernetes backend in kubectl's current conte
 
 .PHONY: test/guides
 test/guides: go ## run the commands in docs/store/guide and check their output; needs Docker
-	CARTWHEEL_GUIDES=1 go test -v -count=1 -timeout 30m -run EveryGuide ./harness/dev/guide
+	@$(docker_test) ./harness/dev/guide
 
 .PHONY: test/install
-test/install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also in containers
-	CARTWHEEL_INSTALL=1 $(if $(SHORT),$(scripts)/test.sh image-flags -short,go test) -v -count=1 \
-		-timeout 30m ./harness/dev/packaging
+test/install: go ## test each installation method, and the installed programs; needs Docker
+	@$(docker_test) ./harness/dev/packaging
 
 # Experiments
 
@@ -247,7 +245,7 @@ bench: $(call named_rule,bench) ## run the benchmark NAME, such as store, check 
 .PHONY: bench/harness
 bench/harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
 	CARTWHEEL_DOCKER=1 go test -count=1 -run '^$$' -bench . -benchtime 3x ./harness/cluster/docker
-	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(ROUNDS)
+	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),3280612) $(ROUNDS)
 
 .PHONY: bench/sim
 bench/sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS
@@ -256,7 +254,7 @@ bench/sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench/release
 bench/release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),3280612) $(ROUNDS)
 
 .PHONY: bench/hunt
 bench/hunt: build ## measure how much faster two workers search SEEDS seeds than one
@@ -306,7 +304,7 @@ bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench
 
 .PHONY: bench/check
 bench/check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),b0c447e) $(or $(ROUNDS),1) long
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),3280612) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=causal $(bench_check)

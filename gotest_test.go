@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 )
 
 // forgetful is an in-memory store shared by all nodes. If broken, it acknowledges every tenth put
@@ -64,9 +65,7 @@ func (w *recordingT) Errorf(format string, args ...any) {
 }
 
 func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	for _, broken := range []bool{false, true} {
 		w, store := &recordingT{T: t}, &forgetful{values: map[string]string{}, broken: broken}
 		res := Test(w, Run{
@@ -91,9 +90,7 @@ func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
 
 // The example is built like a user's module: outside the tree, with a replace directive.
 func TestTheExampleModuleTestsItsStore(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	root, err := os.Getwd()
 	if err != nil {
 		t.Fatal(err)

@@ -20,6 +20,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads"
 )
 
@@ -147,7 +148,8 @@ func expect(t *testing.T, res harness.Result, want harness.Verdict, says string)
 	}
 }
 
-func TestWorkloadsWithCustomFunctions_Slow(t *testing.T) {
+func TestWorkloadsWithCustomFunctions(t *testing.T) {
+	testmark.Slow(t)
 	relay := bridgetest.Build(t, "../harness/checker/property/testdata/relay/main.go")
 	t.Run("a correct bank", func(t *testing.T) {
 		store := new(fakeStore)

@@ -82,7 +82,7 @@ jobs:
         with:
           name: official-${{ matrix.store }}
           path: results/
-  full: # with the tests that are too slow for every commit
+  full: # all at once; the nightly job takes a week for these
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     steps:
@@ -145,9 +145,6 @@ jobs:
       matrix:
         job:
           - mutants CLUSTER=docker
-          - test NAME=ssh
-          - test NAME=guides
-          - test NAME=install CARTWHEEL_DOCKER=1
           - test NAME=replay
           - test NAME=ties
           - bench NAME=harness
@@ -188,7 +185,6 @@ jobs:
       fail-fast: false
       matrix:
         job:
-          - test NAME=kubernetes
           - test-partition CLUSTER=k8s
           - suite NAME=kill CLUSTER=k8s
           - suite NAME=chaos CLUSTER=k8s

@@ -1,6 +1,6 @@
 package launch_test
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"context"

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/reference/sim"
+	"cartwheel/internal/testmark"
 )
 
 // A faultyRotationCluster has a seeded bug: it skips one step of credential rotation, or limits the
@@ -49,7 +50,8 @@ func (l sizeLimitedConn) Invoke(ctx context.Context, method string, asks, answer
 	return l.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
 }
 
-func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC_Slow(t *testing.T) {
+func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
+	testmark.Slow(t)
 	for name, c := range map[string]struct {
 		cluster faultyRotationCluster
 		says    string // expected text of the first violation; "": none

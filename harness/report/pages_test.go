@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/dev/browsertest"
 	"cartwheel/harness/history/batch"
+	"cartwheel/internal/testmark"
 )
 
 func writeFile(t *testing.T, path string, data []byte) {
@@ -98,7 +99,8 @@ func writeExampleResults(t *testing.T) string {
 	return results
 }
 
-func TestPagesInABrowser_Slow(t *testing.T) {
+func TestPagesInABrowser(t *testing.T) {
+	testmark.Slow(t)
 	browser, results := browsertest.Start(t), writeExampleResults(t)
 	files := browsertest.ServeFiles(t, results)
 	open := func(t *testing.T, page string) browsertest.Tab { return browsertest.Open(browser, t, files+"/"+page) }

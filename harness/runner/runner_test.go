@@ -1,7 +1,5 @@
 package runner_test
 
-//cartwheel:test slowrace
-
 import (
 	"bytes"
 	"context"
@@ -29,6 +27,7 @@ import (
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/verdict/junit"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 )
 
@@ -914,7 +913,8 @@ func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 	})
 }
 
-func TestStoredRunIsCompleteAndRechecksTheSame_Slow(t *testing.T) {
+func TestStoredRunIsCompleteAndRechecksTheSame(t *testing.T) {
+	testmark.Slow(t)
 	for _, b := range []storeBugs{{}, {forgets: true}, {neverWell: true}} {
 		t.Run(fmt.Sprintf("%+v", b), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { checkRunFolder(t, b) })

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"cartwheel/internal/git/gittest"
+	"cartwheel/internal/testmark"
 )
 
 func open(t *testing.T) Repository {
@@ -112,7 +113,8 @@ func TestUnpackMakesASeparateRepository(t *testing.T) {
 	}
 }
 
-func TestUnpackFindsSubmodulesThatHaveChangedSince_Slow(t *testing.T) {
+func TestUnpackFindsSubmodulesThatHaveChangedSince(t *testing.T) {
+	testmark.Slow(t)
 	for _, c := range []struct {
 		change          string
 		remoteIsGone    bool

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/crdt"
 	"cartwheel/store/version"
@@ -164,7 +165,8 @@ func useAuthor(pool authorPool, key store.Key) bool {
 	return found
 }
 
-func TestAuthorPoolKeepsTheAuthorsOfManyKeys_Slow(t *testing.T) {
+func TestAuthorPoolKeepsTheAuthorsOfManyKeys(t *testing.T) {
+	testmark.Slow(t)
 	for dir, keys := range map[string]int{"": 1_000_000, t.TempDir(): 10_100} {
 		pool := newAuthorPool(dir)
 		for i := range keys {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )
@@ -25,7 +26,8 @@ type writeAttempt struct {
 // end all replicas are equal, and their hash trees match their records. Every acknowledged value
 // is present, unless a client that had seen it replaced or deleted it. No write that failed
 // definitely is present, and no value that an acknowledged write removed has come back.
-func TestNoAcknowledgedWriteIsLostUnderRandomFaults_Slow(t *testing.T) {
+func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
+	testmark.Slow(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			withCluster(t, func(t *testing.T, c *cluster) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/clock"
 	"cartwheel/store/node"
@@ -15,7 +16,8 @@ import (
 
 // A put with a TTL permanently replaces the versions that its context covers. After it expires it
 // counts as deleted, and a concurrent value stays.
-func TestValueExpires_Slow(t *testing.T) {
+func TestValueExpires(t *testing.T) {
+	testmark.Slow(t)
 	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		cl := c.client("n1")

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/node"
@@ -287,7 +288,8 @@ func TestClusterOfOneNodeGrowsToThreeCopies(t *testing.T) {
 }
 
 // A node loses its disk. A node with a new id replaces it, after the old one was removed by force.
-func TestWipedNodeIsReplacedUnderWrites_Slow(t *testing.T) {
+func TestWipedNodeIsReplacedUnderWrites(t *testing.T) {
+	testmark.Slow(t)
 	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(2, "n1", "n2")
 		time.Sleep(10 * time.Second)
@@ -338,7 +340,8 @@ func TestWipedNodeDoesNotAnswerForItsOldID(t *testing.T) {
 
 // In each step of a membership change, a partition blocks the step while some nodes lose power.
 // Nodes store their progress on disk, so each continues where it was.
-func TestChangeSurvivesTheLossOfPowerInEachOfItsSteps_Slow(t *testing.T) {
+func TestChangeSurvivesTheLossOfPowerInEachOfItsSteps(t *testing.T) {
+	testmark.Slow(t)
 	withClusterOfNodes(t, three, nil, func(t *testing.T, c *cluster) {
 		l := c.startLoad(3, "n1")
 		time.Sleep(20 * time.Second)

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/node"
@@ -412,7 +413,8 @@ func TestRestoredNodesDoNotConfirmEachOthersLayout(t *testing.T) {
 }
 
 // Every start begins new actors, and pruning removes the old ones.
-func TestVectorsStayBoundedUnderDailyRestarts_Slow(t *testing.T) {
+func TestVectorsStayBoundedUnderDailyRestarts(t *testing.T) {
+	testmark.Slow(t)
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
 		for day := range 30 {
 			for _, id := range three {

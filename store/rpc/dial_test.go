@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/credentials"
 	"cartwheel/store/credentials/certtest"
@@ -86,7 +87,8 @@ func startSlowProxy(t *testing.T, address string, roundTrip time.Duration) strin
 	return l.Addr().String()
 }
 
-func TestTLSConnectsOverALongLink_Slow(t *testing.T) {
+func TestTLSConnectsOverALongLink(t *testing.T) {
+	testmark.Slow(t)
 	source, err := credentials.Open(certtest.New(t).Write(t, t.TempDir(), "n1"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)

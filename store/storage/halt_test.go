@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 )
 
@@ -44,7 +45,8 @@ func (e *errorInjector) inject(op errorfs.Op) error {
 // The first disk error may hit a write, a flush, a compaction or the start, and may be transient
 // or permanent. In every case the node keeps running, refuses writes, serves reads, can be closed,
 // and has all acknowledged writes after a restart.
-func TestAnyWriteErrorKeepsReadsAndAcknowledgedWrites_Slow(t *testing.T) {
+func TestAnyWriteErrorKeepsReadsAndAcknowledgedWrites(t *testing.T) {
+	testmark.Slow(t)
 	for _, kind := range []struct {
 		name string
 		err  error

@@ -1,7 +1,5 @@
 package storage
 
-//cartwheel:test slowrace
-
 import (
 	"context"
 	"errors"

@@ -1,6 +1,6 @@
 package kv_test
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"context"
@@ -66,7 +66,8 @@ var raceFindings = []string{"weaviate/lost-write", "weaviate/divergence", "weavi
 
 // quickTrials names the runs of STORES=quick, which are short enough for every CI run.
 var quickTrials = []string{
-	"etcd", "etcd-serializable", "redis-appendfsync", "redis-power-always",
+	"etcd", "etcd-serializable", "etcd-clock", "etcd-txn", "redis-failover",
+	"redis-appendfsync", "redis-power-always",
 }
 
 // basicTrials has a run of each store in which it satisfies its model.

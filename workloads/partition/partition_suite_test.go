@@ -1,6 +1,6 @@
 package partition_test
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"os"

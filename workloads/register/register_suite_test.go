@@ -1,6 +1,6 @@
 package register_test
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"os"

@@ -1,6 +1,6 @@
 package spec
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"testing"

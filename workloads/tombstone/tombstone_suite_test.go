@@ -1,6 +1,6 @@
 package tombstone_test
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"os"

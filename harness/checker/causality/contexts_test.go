@@ -1,7 +1,5 @@
 package causality
 
-//cartwheel:test sampled
-
 import (
 	"testing"
 

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/register"
+	"cartwheel/internal/testmark"
 )
 
 const roleVariable = "CHILD_TEST_ROLE"
@@ -131,7 +132,8 @@ func hardSearch(n int) (h []harness.Op) {
 	return h
 }
 
-func TestOnlyLongSearchesRunInChild_Slow(t *testing.T) {
+func TestOnlyLongSearchesRunInChild(t *testing.T) {
+	testmark.Slow(t)
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
 		searcher := func(_ context.Context, s register.Search) register.Answer {

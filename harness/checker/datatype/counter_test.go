@@ -1,7 +1,5 @@
 package datatype
 
-//cartwheel:test sampled
-
 import (
 	"fmt"
 	"math/rand/v2"

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 )
 
 // bruteForce tries every order of commits. It uses no graph: a transaction may commit next if
@@ -133,7 +134,8 @@ func corrupt(r *rand.Rand, txns []*testTxn, registers bool) {
 }
 
 // "make test NAME=checkers" runs this with more seeds.
-func TestCheckersOfTransactionsAgree_Slow(t *testing.T) {
+func TestCheckersOfTransactionsAgree(t *testing.T) {
+	testmark.Slow(t)
 	seeds, err := strconv.Atoi(cmp.Or(os.Getenv("CARTWHEEL_FUZZ_CHECK"), "4000"))
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -157,7 +158,8 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 }
 
 // With -short it runs a third of the cells.
-func TestClaimMatrix_Slow(t *testing.T) {
+func TestClaimMatrix(t *testing.T) {
+	testmark.Slow(t)
 	for n, line := range strings.Split(claimMatrix, "\n") {
 		row := strings.Fields(line)
 		for i := 0; i < len(weaknesses) && len(row) > 0 && row[0] != "#"; i++ {

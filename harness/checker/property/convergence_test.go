@@ -21,11 +21,12 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
 
-var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState_Slow")
+var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState")
 
 // A convergenceCase is a run of a [replicatedStore]: 6 s of load, and time to converge.
 type convergenceCase struct {
@@ -138,7 +139,8 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 // between the final reads and the listings, and several probes in a row fail by chance.
 var rareConvergenceSeeds = []uint64{999, 1616, 1733, 1887}
 
-func TestVerdictMatchesTrueFinalState_Slow(t *testing.T) {
+func TestVerdictMatchesTrueFinalState(t *testing.T) {
+	testmark.Slow(t)
 	seeds := *convergenceSeeds
 	if testing.Short() {
 		seeds /= 20
@@ -231,7 +233,8 @@ func TestRepairAtTheDeadlineIsStillConverging(t *testing.T) {
 
 // With slow reads, the settle time ends after the first rounds of final reads. Keys converge in
 // those rounds because the reads repair them, which says nothing about the keys that are left.
-func TestSlowRoundsTellReadRepairFromSlowRepair_Slow(t *testing.T) {
+func TestSlowRoundsTellReadRepairFromSlowRepair(t *testing.T) {
+	testmark.Slow(t)
 	for _, slowdown := range []time.Duration{0, s / 200, s / 100, s / 50} {
 		for _, reads := range []readPolicy{ownReplica, randomReplica, twoReplicas} {
 			c := unrepairedCase()

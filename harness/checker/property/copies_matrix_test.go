@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -184,7 +185,8 @@ func runReplicated(t *testing.T, row []string, defect string, kills ...harness.F
 }
 
 // With -short it runs a third of the cells.
-func TestReplicaMatrix_Slow(t *testing.T) {
+func TestReplicaMatrix(t *testing.T) {
+	testmark.Slow(t)
 	for n, line := range strings.Split(strings.TrimSpace(replicaMatrix), "\n")[1:] {
 		row := strings.Fields(line)
 		for i, defect := range []string{"slow", "early", "drops", "misses", "stuck"} {

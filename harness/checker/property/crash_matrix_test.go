@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/runner/monitor"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads/kv"
 )
 
@@ -64,7 +65,8 @@ func (c crashLogCluster) Monitor() monitor.Sources {
 }
 
 // With -short it runs one cell of each row.
-func TestCrashColumnsOfTheMatrix_Slow(t *testing.T) {
+func TestCrashColumnsOfTheMatrix(t *testing.T) {
+	testmark.Slow(t)
 	// The consistency model makes no difference, so one row of each workload is enough.
 	for n, row := range slices.CompactFunc(matrixRows(), func(a, b []string) bool { return a[0] == b[0] }) {
 		for i, c := range crashColumns {

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 )
 
 // These tests cross each defect of a [replicatedStore] with each line that its target file can
@@ -305,7 +306,8 @@ func (d describedStore) descriptions() []string {
 	})
 }
 
-func TestNoTrueLineHidesADefectOrBlamesACorrectStore_Slow(t *testing.T) {
+func TestNoTrueLineHidesADefectOrBlamesACorrectStore(t *testing.T) {
+	testmark.Slow(t)
 	for _, d := range describedStores() {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()

@@ -9,9 +9,11 @@ import (
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/uptime"
+	"cartwheel/internal/testmark"
 )
 
-func TestEpisodeChecksTheClaimOfAvailability_Slow(t *testing.T) {
+func TestEpisodeChecksTheClaimOfAvailability(t *testing.T) {
+	testmark.Slow(t)
 	for _, tt := range []struct {
 		defect  elasticDefect
 		episode string
@@ -51,7 +53,8 @@ func TestKeysWithEqualCopiesNeedFewReads(t *testing.T) {
 	})
 }
 
-func TestEqualCopiesHideNoDefect_Slow(t *testing.T) {
+func TestEqualCopiesHideNoDefect(t *testing.T) {
+	testmark.Slow(t)
 	for defect, want := range map[elasticDefect]struct {
 		kind  string
 		least int

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads/kv"
 )
 
@@ -126,7 +127,8 @@ func runFeature(
 }
 
 // With -short it runs one cell of each row.
-func TestFeatureMatrix_Slow(t *testing.T) {
+func TestFeatureMatrix(t *testing.T) {
+	testmark.Slow(t)
 	lines := strings.Split(strings.TrimSpace(featureMatrix), "\n")
 	models := strings.Fields(lines[0])[1:]
 	for n, line := range lines[1:] {

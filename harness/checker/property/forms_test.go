@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/verdict"
+	"cartwheel/internal/testmark"
 )
 
 // An answerForm rewrites the answers of a fakeStore in a way that the client protocol allows. By
@@ -77,7 +78,8 @@ var forms = []struct {
 }
 
 // With -short it runs one cell in 37.
-func TestFormOfAnswersChangesNoCellOfTheMatrix_Slow(t *testing.T) {
+func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
+	testmark.Slow(t)
 	cells := 0
 	for _, row := range matrixRows() {
 		model := harness.ConsistencyModel(row[1])

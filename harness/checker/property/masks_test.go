@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -215,7 +216,8 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 }
 
 // With -short, each defect runs without a mask and with one of the masks.
-func TestNoMaskHidesADefect_Slow(t *testing.T) {
+func TestNoMaskHidesADefect(t *testing.T) {
+	testmark.Slow(t)
 	for i, d := range ringDefects {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
@@ -260,7 +262,8 @@ func TestReplicasCheckerCountsEachWorkloadOfAMixedRun(t *testing.T) {
 }
 
 // With -short, each mask runs with one workload.
-func TestNoMaskBlamesACorrectStore_Slow(t *testing.T) {
+func TestNoMaskBlamesACorrectStore(t *testing.T) {
+	testmark.Slow(t)
 	workloads := strings.Fields("unique register delete scan ttl fields")
 	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
@@ -278,7 +281,8 @@ func TestNoMaskBlamesACorrectStore_Slow(t *testing.T) {
 }
 
 // Each seed draws two to four masks, and sometimes a second defect.
-func TestCombinedMasks_Slow(t *testing.T) {
+func TestCombinedMasks(t *testing.T) {
+	testmark.Slow(t)
 	seeds := uint64(400)
 	if testing.Short() {
 		seeds = 8
@@ -348,7 +352,8 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 }
 
 // With -short, each mask runs with one workload.
-func TestNoMaskBlamesACorrectStoreWithZones_Slow(t *testing.T) {
+func TestNoMaskBlamesACorrectStoreWithZones(t *testing.T) {
+	testmark.Slow(t)
 	workloads := strings.Fields("unique register delete")
 	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
@@ -453,7 +458,8 @@ func TestNodesMustNameTheSameOwnersInTheEnd(t *testing.T) {
 	}
 }
 
-func TestClaimOfListingsFollowsItsOwnChecker_Slow(t *testing.T) {
+func TestClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
+	testmark.Slow(t)
 	for defect, want := range map[string]harness.ClaimOutcome{
 		"lists-deleted": harness.ClaimViolated, "lazy-deletes": harness.ClaimHeld,
 	} {

@@ -1,7 +1,5 @@
 package property_test
 
-//cartwheel:test norace sampled
-
 import (
 	"fmt"
 	"maps"
@@ -21,6 +19,7 @@ import (
 	"cartwheel/harness/history/txn"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads/kv"
 )
 
@@ -196,7 +195,8 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 // Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
 // the columns that exercise the protocol have them. With -short none does, and each row runs the
 // correct store and at most one defect.
-func TestDefectMatrix_Slow(t *testing.T) {
+func TestDefectMatrix(t *testing.T) {
+	testmark.Slow(t)
 	var relay string
 	if !testing.Short() {
 		relay = bridgetest.Build(t, "testdata/relay/main.go")

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis/episode"
 )
 
@@ -109,7 +110,8 @@ func putKeys(d *runner.Driver) {
 	}
 }
 
-func TestNoStepOfARunRepairsADefectBeforeItIsSeen_Slow(t *testing.T) {
+func TestNoStepOfARunRepairsADefectBeforeItIsSeen(t *testing.T) {
+	testmark.Slow(t)
 	copies := []string{convergingCopies}
 	putKeysAndJoin := func(d *runner.Driver) ([]string, error) {
 		putKeys(d)
@@ -178,7 +180,8 @@ func TestNoStepOfARunRepairsADefectBeforeItIsSeen_Slow(t *testing.T) {
 	}
 }
 
-func TestEpisodesPassACorrectElasticStore_Slow(t *testing.T) {
+func TestEpisodesPassACorrectElasticStore(t *testing.T) {
+	testmark.Slow(t)
 	step := 5
 	if testing.Short() {
 		step = 43

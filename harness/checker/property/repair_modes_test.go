@@ -11,9 +11,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/testmark"
 )
 
-var repairSeeds = flag.Uint64("repair-seeds", 150, "runs of TestVerdictIsTrueInEveryModeOfRepair_Slow")
+var repairSeeds = flag.Uint64("repair-seeds", 150, "runs of TestVerdictIsTrueInEveryModeOfRepair")
 
 // drawRepairCase returns a store that repairs as it says, and has no bug.
 func drawRepairCase(seed uint64) convergenceCase {
@@ -36,7 +37,8 @@ func drawRepairCase(seed uint64) convergenceCase {
 	return c
 }
 
-func TestVerdictIsTrueInEveryModeOfRepair_Slow(t *testing.T) {
+func TestVerdictIsTrueInEveryModeOfRepair(t *testing.T) {
+	testmark.Slow(t)
 	seeds := *repairSeeds
 	if testing.Short() {
 		seeds /= 10

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/history/errorkind"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -174,7 +175,8 @@ func rejectAllDuring(from, to time.Duration) func(time.Duration, harness.NodeID,
 	}
 }
 
-func TestRunInWhichTheStoreWasDownIsNotValid_Slow(t *testing.T) {
+func TestRunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
+	testmark.Slow(t)
 	three := []time.Duration{2 * s, 12 * s, 22 * s}
 	runScenarios(t, []scenario{
 		{name: "healthy", pauses: three, want: harness.Valid, says: "under 3 verified faults"},
@@ -289,7 +291,8 @@ func hideLastWrites(until time.Duration) func(time.Duration, int) bool {
 	return func(now time.Duration, write int) bool { return now >= 30*s && now < until && write > 300 }
 }
 
-func TestFinalReadsWaitForConvergence_Slow(t *testing.T) {
+func TestFinalReadsWaitForConvergence(t *testing.T) {
+	testmark.Slow(t)
 	runScenarios(t, []scenario{
 		{name: "at once", want: harness.Valid, says: "whose first final reads all agreed"},
 		{

@@ -1,7 +1,5 @@
 package register
 
-//cartwheel:test sampled
-
 import (
 	"bytes"
 	"fmt"

@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 )
 
 // TestHelperAttachesAndWaits is not a test. It is the child process that the next test kills. It
@@ -79,9 +80,7 @@ func (f attachFixture) containerStates(names []string, first string) map[string]
 }
 
 func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a rare case of attached containers")
-	}
+	testmark.Slow(t)
 	f := newAttachFixture(t)
 	var err error
 	if f.factory.hostImage, err = HostImage(t.Context(), "", logger(t)); err != nil {

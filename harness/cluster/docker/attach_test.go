@@ -19,6 +19,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 )
 
@@ -149,9 +150,7 @@ func quietContainers(_ int, s *containerSpec) {
 // The test runs outside a checkout, so the shaper must be built from the test binary's source
 // tree.
 func TestAttachedClusterConforms(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes three minutes")
-	}
+	testmark.Slow(t)
 
 	t.Parallel()
 	f := newAttachFixture(t)
@@ -196,9 +195,7 @@ func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 // Two nodes restart with each other's addresses. Blocked links must follow the nodes, and clients
 // must reach them at their new published ports.
 func TestPartitionsFollowNodesThatSwapAddresses(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a rare case of attached containers")
-	}
+	testmark.Slow(t)
 	t.Parallel()
 	f := newAttachFixture(t)
 	names := f.startContainers(3, func(i int, s *containerSpec) {
@@ -386,9 +383,7 @@ func mustProbe(t *testing.T, a *Attached, links ...harness.Link) map[harness.Lin
 
 // Containers have link-local addresses on a network without IPv6, if their owner enables it.
 func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a rare case of attached containers")
-	}
+	testmark.Slow(t)
 	f := newAttachFixture(t)
 	if _, err := os.Stat("/proc/net/if_inet6"); err != nil {
 		t.Skip("this kernel has no IPv6")
@@ -425,9 +420,7 @@ func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
 
 // A node that exits just after its start must not count as restored.
 func TestStopReportsAnAttachedNodeThatStaysDown(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a rare case of attached containers")
-	}
+	testmark.Slow(t)
 	f := newAttachFixture(t)
 	names := f.startContainers(2, func(_ int, s *containerSpec) { s.config.Env = []string{"LIVES=1"} })
 	ctx := t.Context()

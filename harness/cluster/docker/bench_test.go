@@ -2,21 +2,19 @@ package docker
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/testmark"
 )
 
 // BenchmarkFaults measures how long it takes to start five nodes and to apply and verify faults.
 // It prints medians, which occasional load on the machine does not affect.
 func BenchmarkFaults(b *testing.B) {
-	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
-		b.Skip("SKIPPED: needs a Docker Engine; CARTWHEEL_DOCKER=1 runs it")
-	}
+	testmark.NeedsDocker(b)
 
 	ctx := b.Context()
 	image, err := StoreImage(ctx, Build{Package: "./harness/cluster/docker/testdata/chatter"})

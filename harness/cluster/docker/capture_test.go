@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker/pcap"
+	"cartwheel/internal/testmark"
 )
 
 func TestCaptureFilterFollowsOptions(t *testing.T) {
@@ -80,9 +81,7 @@ func countPacketsByPort(packets [][]byte, port uint16) (of, others int) {
 }
 
 func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a capture decides no verdict")
-	}
+	testmark.Slow(t)
 	t.Parallel()
 	needEngine(t)
 	run := runName(t)

@@ -12,6 +12,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 )
 
 // wallTimeOf returns a chatter's wall time, which is the third line of its response.
@@ -108,9 +109,7 @@ func awaitClockOffset(t *testing.T, c harness.Cluster, when string, n harness.No
 }
 
 func TestClocksOfAttachedNodesAreSkewedAndCleaned(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a rare case of attached containers")
-	}
+	testmark.Slow(t)
 	f := newAttachFixture(t)
 	names := f.startContainers(2, func(_ int, s *containerSpec) { s.config.Cmd = s.config.Cmd[:1] })
 	ctx, cli, a := t.Context(), f.factory.cli, f.attachAndStart(names...)

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis/inject"
 )
 
@@ -26,9 +27,7 @@ import (
 // time, or looks at what a dead run has left: any other cluster that starts removes those objects.
 func needEngine(t *testing.T) {
 	t.Helper()
-	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
-		t.Skip("SKIPPED: needs a Docker Engine; CARTWHEEL_DOCKER=1 runs it")
-	}
+	testmark.NeedsDocker(t)
 }
 
 const chatterPort = 7000

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"cartwheel/internal/testmark"
 )
 
 func folderWith(t *testing.T, modified time.Time, files map[string]string) string {
@@ -21,9 +23,7 @@ func folderWith(t *testing.T, modified time.Time, files map[string]string) strin
 
 func TestOnlyAChangedSourceChangesTheContentsOfAnImage(t *testing.T) {
 	needEngine(t)
-	if testing.Short() {
-		t.Skip("it builds twelve images")
-	}
+	testmark.Slow(t)
 
 	t.Setenv("GOFLAGS", "") // with -trimpath, the folder would make no difference anyway
 	fromDockerfile := func(at time.Time, class, file, command string) (string, error) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/testmark"
 )
 
 // buildCommands builds the cartwheel command and a Ginkgo suite.
@@ -60,9 +61,7 @@ func objectsOwnedBy(t *testing.T, pid int) (left inventory) {
 // running cluster alone.
 func TestCleanRemovesCommandsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
-	if testing.Short() {
-		t.Skip("SKIPPED: starts and kills many runs")
-	}
+	testmark.Slow(t)
 
 	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	cartwheel, suite := buildCommands(t)

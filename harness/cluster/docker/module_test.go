@@ -13,6 +13,8 @@ import (
 	"testing/fstest"
 
 	"github.com/docker/docker/api/types/image"
+
+	"cartwheel/internal/testmark"
 )
 
 // serveModule points GOPROXY at a directory that serves v1.2.3 of one module, with a library at its
@@ -54,7 +56,8 @@ func serveModule(t *testing.T, path string) {
 }
 
 // The module hides a name from Go 1.27 as golang.org/x/net v0.54.0 does.
-func TestModuleIsBuiltWithTheHTTP2OfItsRelease_Slow(t *testing.T) {
+func TestModuleIsBuiltWithTheHTTP2OfItsRelease(t *testing.T) {
+	testmark.Slow(t)
 	serveModule(t, "a.example/shop")
 	for _, tags := range []string{"", "other"} {
 		m := Module{Package: "a.example/shop/cmd", Version: "v1.2", Tags: tags}

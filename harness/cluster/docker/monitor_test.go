@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/harness/runner/monitor"
+	"cartwheel/internal/testmark"
 )
 
 // perlListener listens at port 7000. SIGHUP makes it open the port again, and SIGUSR1 makes it exit.
@@ -48,9 +49,7 @@ func startScriptedStore(t *testing.T, hasDiskKeepers bool, scripts map[harness.N
 }
 
 func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepersOrTracers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts two clusters")
-	}
+	testmark.Slow(t)
 	needEngine(t)
 	t.Parallel()
 	t.Run("without", func(t *testing.T) { testChildExits(t, false) })

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/testmark"
 )
 
 // TestHelperStartsAClusterAndWaits is not a test: it is the process that the next one kills.
@@ -178,9 +179,7 @@ func (b bystanderCluster) checkUnharmed(t *testing.T) {
 // leave, and must not affect another running cluster.
 func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 	needEngine(t)
-	if testing.Short() {
-		t.Skip("SKIPPED: starts and kills many runs")
-	}
+	testmark.Slow(t)
 
 	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	beside := newBystander(t)

@@ -1,6 +1,6 @@
 package k8s
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"testing"

@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/cluster/ssh"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/testmark"
 )
 
 const (
@@ -73,9 +74,7 @@ func (l lab) on(i int, script string) string {
 }
 
 func newLab(t *testing.T) lab {
-	if os.Getenv("CARTWHEEL_SSH") != "1" {
-		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test NAME=ssh' runs it")
-	}
+	testmark.NeedsDocker(t)
 
 	image, err := docker.PackagesImage(t.Context(), docker.Build{}, "openssh-server", "sudo",
 		"iptables", "nftables", "iproute2", "procps", "etcd-server", "etcd-client")

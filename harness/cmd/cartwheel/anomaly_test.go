@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 func TestKnownAnomalyIsReproduced(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
+	testmark.Slow(t)
 	var out, said bytes.Buffer
 	code := run(t.Context(), []string{"anomaly", "KA-05", "--runs", "1", "--time", "20s", "--results", t.TempDir()},
 		func(string) (string, bool) { return "", false }, &out, &said)

@@ -10,14 +10,13 @@ import (
 	"testing"
 
 	"cartwheel/harness/lab/mutants"
+	"cartwheel/internal/testmark"
 )
 
 // A node that panics or deadlocks takes down its worker process. The search must name the seed,
 // show the stack trace, and count a failure.
 func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a binary")
-	}
+	testmark.Slow(t)
 
 	root, err := mutants.FindCheckoutRoot(t.Context())
 	if err != nil {

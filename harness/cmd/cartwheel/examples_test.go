@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"cartwheel/harness/bridge/bridgetest"
+	"cartwheel/internal/testmark"
 )
 
 // The guides' example files run against fake nodes that either share their data or do not.
 func TestExamplesTellOneStoreFromTwoThatDoNotReplicate(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: makes several runs with clients in Python")
-	}
+	testmark.Slow(t)
 
 	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
 	asNewUser(t)

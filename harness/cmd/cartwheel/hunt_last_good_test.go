@@ -6,12 +6,11 @@ import (
 	"testing"
 
 	"cartwheel/internal/git/gittest"
+	"cartwheel/internal/testmark"
 )
 
 func TestHuntWithoutLastGoodCommitIsUnknownUntilOneIsNamed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a hunt with client programs")
-	}
+	testmark.Slow(t)
 	hunt := append([]string{"hunt", "--seeds", "1", "--shrink", "0", "--allow-unknown", "--baseline", "last-good",
 		"--state", "state.json"}, inQueueProject(t, true)...)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)

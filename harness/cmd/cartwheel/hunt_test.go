@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // lossyHuntArgs returns the arguments of a hunt with short runs, most of which lose a write.
@@ -32,9 +34,7 @@ func mustExitWith(t *testing.T, want int, says string, args ...string) string {
 }
 
 func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
+	testmark.Slow(t)
 	t.Setenv(beCartwheel, "1")
 	whole := mustExitWith(t, exitInvalid, "6 of 6 seeds", lossyHuntArgs(t.TempDir())...)
 

@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // End to end: a seeded bug is built, run and detected, and the control passes.
 func TestSeededBugIsFoundInSimulation(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 
 	var out, said bytes.Buffer
 	results := t.TempDir()

@@ -13,6 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"cartwheel/internal/testmark"
 )
 
 // Flags of short simulations. The first loses a write.
@@ -94,9 +96,7 @@ func enterOutputsProject(t *testing.T, from string) (dir string) {
 }
 
 func TestOutputsReplaceOnlyEarlierOutput(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
+	testmark.Slow(t)
 	project := enterOutputsProject(t, "")
 
 	for _, c := range outputCases {
@@ -209,9 +209,7 @@ func TestOutputCasesHaveEveryFlagThatNamesAPath(t *testing.T) {
 }
 
 func TestReportKeepsTheHistoriesInItsFolder(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates runs")
-	}
+	testmark.Slow(t)
 	enterOutputsProject(t, "")
 	const imported, stored = "check --model register ", "check --workload register "
 
@@ -241,9 +239,7 @@ func TestReportKeepsTheHistoriesInItsFolder(t *testing.T) {
 
 // Only a hunt on real nodes has a state, so this test needs a store.
 func TestStateReplacesOnlyEarlierState(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it runs hunts")
-	}
+	testmark.Slow(t)
 	hunt := "hunt --seeds 1 --shrink 0 " + strings.Join(inQueueProject(t, true), " ")
 	putFile(t, "empty", "")
 	mustWork(t, hunt+" --state empty --folder other")

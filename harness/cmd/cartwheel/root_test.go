@@ -1,6 +1,6 @@
 package main
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"bytes"

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // staleRun returns the folder of a small run that was not linearizable.
@@ -114,9 +116,7 @@ func TestShrinkUsageErrors(t *testing.T) {
 // The rebuilt command does the work, and its exit code is passed on. It must not inherit
 // CARTWHEEL_MUTANT and build itself again.
 func TestSeedingABugRebuildsTheCommand(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds a binary")
-	}
+	testmark.Slow(t)
 	t.Setenv("CARTWHEEL_MUTANT", "M14")
 	lookup := map[string]string{"CARTWHEEL_MUTANT": "M14"}
 	dir := staleRun(t)

@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness/engine"
 	"cartwheel/harness/search"
+	"cartwheel/internal/testmark"
 )
 
 // If the variable beCartwheel is set, the test binary acts as the cartwheel command. A search
@@ -111,9 +112,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 }
 
 func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it simulates many runs")
-	}
+	testmark.Slow(t)
 	t.Setenv(beCartwheel, "1")
 	dir := t.TempDir()
 	schedule := filepath.Join(dir, "none.json")
@@ -144,9 +143,7 @@ func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
 }
 
 func TestHuntFindsASeededBug(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart",
 		"--seeds", "2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
 	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||

@@ -1,6 +1,6 @@
 package compat
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"archive/tar"

@@ -3,6 +3,8 @@ package endtoend
 import (
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 const comparisonArguments = "--client ./client.py --promises eventual --workload unique " +
@@ -42,9 +44,7 @@ func (w *workflow) expectSummary(code int, phrase string) {
 }
 
 func TestTheActionComparesNightsAndPullRequests(t *testing.T) {
-	if testing.Short() {
-		t.Skip("about a dozen runs")
-	}
+	testmark.Slow(t)
 	p := newRepository(t)
 	ci := workflow{repository: p}
 
@@ -65,9 +65,7 @@ func TestTheActionComparesNightsAndPullRequests(t *testing.T) {
 }
 
 func TestTheActionLeaksNoDataAndForgetsNoRegression(t *testing.T) {
-	if testing.Short() {
-		t.Skip("about forty runs")
-	}
+	testmark.Slow(t)
 	p := newRepository(t)
 	ci := workflow{repository: p}
 	const findArchives = `find results -name '*.tar.gz'; grep -rl 'href="data/' results || true`

@@ -1,6 +1,10 @@
 package endtoend
 
-import "testing"
+import (
+	"testing"
+
+	"cartwheel/internal/testmark"
+)
 
 // loggingStore appends lines to a log, and may replace it by a snapshot every three seconds. Its
 // data directory is behind a symbolic link.
@@ -45,9 +49,7 @@ const loggingStore = `services:
 `
 
 func TestFullDisksAndCleanupPointsTellFaultyLogsFromCorrectOnes(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the tracer's own tests cover these faults")
-	}
+	testmark.Slow(t)
 	for _, c := range []struct {
 		mode, nemesis string
 		code          int

@@ -3,6 +3,8 @@ package endtoend
 import (
 	"os"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // huntGateway has one run with faults. Its store is the example of the recipe.
@@ -11,9 +13,7 @@ const huntGateway = "hunt --target examples/gateway/cartwheel.yaml --workload re
 
 func newGatewayProject(t *testing.T, env ...string) project {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("SKIPPED: hunts on four containers")
-	}
+	testmark.Slow(t)
 
 	p := newProject(t, nil)
 	if err := os.CopyFS(p.dir+"/examples", os.DirFS("../../../docs/examples")); err != nil {

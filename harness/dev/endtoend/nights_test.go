@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"cartwheel"
+	"cartwheel/internal/testmark"
 )
 
 // The bugs of the store. Both lose writes.
@@ -51,9 +52,7 @@ func (p project) commit(tag, bugs string) string {
 }
 
 func TestFourNightsAndABisection(t *testing.T) {
-	if testing.Short() {
-		t.Skip("about forty runs")
-	}
+	testmark.Slow(t)
 	const a, b = "lost-write under power", "lost-write under kill"
 	p := newRepository(t)
 	saveCommand := regexp.MustCompile(`cartwheel regress .*`)

@@ -3,6 +3,8 @@ package endtoend
 import (
 	"fmt"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 const testPoints = testStandIn + " --compose compose.yaml --workload unique --time 5s " +
@@ -43,9 +45,7 @@ func TestCrashPointFindsAnAnswerBeforeTheWrite(t *testing.T) {
 // Each node sends its writes to the others, and answers if a quorum has them. Reads ask all nodes.
 // The faulty store removes its file before it renames the new one.
 func TestDegradedCrashFindsARemovalBeforeARename(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each run waits for several crash points")
-	}
+	testmark.Slow(t)
 
 	const compose = `x-node: &node
   image: ${STAND_IN}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"cartwheel/harness/bridge/bridgetest"
+	"cartwheel/internal/testmark"
 )
 
 // Flags for the store in testdata/store.py. Later flags override them.
@@ -78,9 +79,7 @@ type project struct {
 // the test parallel, or skips it if tests on Docker were not asked for.
 func newProject(t *testing.T, files map[string]string) project {
 	t.Helper()
-	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
-		t.Skip("SKIPPED: needs a Docker Engine; CARTWHEEL_DOCKER=1 runs it")
-	}
+	testmark.NeedsDocker(t)
 	t.Parallel()
 	client, err := os.ReadFile("../../target/scaffold/client.py")
 	if err == nil {

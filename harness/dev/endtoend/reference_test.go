@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // A referenceCase is a run of the reference store as a third-party store.
@@ -28,9 +30,7 @@ var buildReferenceClient = sync.OnceValues(func() ([]byte, error) {
 
 // testReference runs each case as a subtest. The nodes get the further arguments.
 func testReference(t *testing.T, cases []referenceCase, arguments ...string) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds an image for each seeded bug")
-	}
+	testmark.Slow(t)
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			p := newProject(t, nil)

@@ -3,12 +3,12 @@ package endtoend
 import (
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes two minutes")
-	}
+	testmark.Slow(t)
 	p := newProject(t, map[string]string{"compose.yaml": `services:
   kv:
     image: ${STAND_IN}

@@ -7,6 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // Clients need TLS and a login. The set-up uses a second port, within the container.
@@ -30,9 +32,7 @@ once:
 `
 
 func TestSecuredEtcd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes two minutes")
-	}
+	testmark.Slow(t)
 	p := newProject(t, nil)
 	certified := httptest.NewTLSServer(nil) // for example.com
 	certified.Close()

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 const siblingsExample = "../../../docs/examples/siblings"
@@ -27,9 +29,7 @@ func TestExampleHasTheSpecOfTheREADME(t *testing.T) {
 }
 
 func TestExampleWithSiblingsPassesItsSpecs(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds a module; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	p := newProject(t, nil)
 	root, err := filepath.Abs("../../..")
 	if err == nil {

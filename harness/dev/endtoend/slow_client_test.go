@@ -1,11 +1,13 @@
 package endtoend
 
-import "testing"
+import (
+	"testing"
+
+	"cartwheel/internal/testmark"
+)
 
 func TestStartupCoversASlowClient(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its clients start slowly")
-	}
+	testmark.Slow(t)
 	p := newProject(t, map[string]string{
 		"slow.sh":      "#!/bin/sh\nsleep 11\nexec ./client.py\n",
 		"compose.yaml": `services: {kv: {image: "${STAND_IN}", ports: ["8000"]}}`,

@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 const testPowerLoss = "test --workload set --nemesis power=all --rate 40 --time 8s --settle 10s --seed 1 "
@@ -41,9 +43,7 @@ func TestComposeStoreThatDoesNotSyncIsFoundAfterInit(t *testing.T) {
 }
 
 func TestStoreIsBuiltFromSource(t *testing.T) {
-	if testing.Short() {
-		t.Skip("three more runs of the same store")
-	}
+	testmark.Slow(t)
 	for field, path := range map[string]string{"build": ".", "binary": "./store", "module": "."} {
 		t.Run(field, func(t *testing.T) {
 			p := sourceProject(t)

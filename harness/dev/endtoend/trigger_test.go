@@ -1,11 +1,13 @@
 package endtoend
 
-import "testing"
+import (
+	"testing"
+
+	"cartwheel/internal/testmark"
+)
 
 func TestAKillWaitsForALineOfTheLog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a run in Docker")
-	}
+	testmark.Slow(t)
 	p := newProject(t, map[string]string{
 		"store.yaml": `name: kv
 image: ` + standIn + `

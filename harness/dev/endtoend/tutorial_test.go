@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartwheel/internal/testmark"
 )
 
 // shownCommand matches a command of a guide, with its continuation lines.
@@ -15,9 +17,7 @@ var shownCommand = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)`)
 
 // The guide to CI continues the tutorial, and the guide to scenarios exports its failure.
 func TestTutorialWorksAsPrinted(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: makes about twenty runs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	p := newProject(t, nil)
 	p.limit = 40 * time.Minute // more than the default budget of a hunt
 	p.env = append(p.env, "PYTHON_IMAGE="+standIn, "PATH="+prefix+"/bin:"+os.Getenv("PATH"),
@@ -77,9 +77,7 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 
 // A store that reads one replica converges all the same, so only the quorum model finds it.
 func TestQuorumModelTellsTheTutorialStoreFromOneThatReadsLocally(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: the defect matrix has this case")
-	}
+	testmark.Slow(t)
 	const quorumRead = "sorted(quorum(key, NOTHING))"
 	for name, c := range map[string]struct {
 		read, says string

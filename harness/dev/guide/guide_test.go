@@ -1,7 +1,5 @@
 package guide
 
-//cartwheel:test norace
-
 import (
 	"errors"
 	"fmt"
@@ -15,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"cartwheel/internal/testmark"
 )
 
 // outputTimeout is how long a cluster may take to produce the output that a page shows.
@@ -112,9 +112,7 @@ var simulated = regexp.MustCompile(`(?m)^bin/cartwheel test --cluster sim [^#\n]
 
 // The pages that need Docker or take minutes are covered by TestEveryGuideWorksAsItIsTyped.
 func TestGuidesShowWhatTheirCommandsPrint(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: builds programs; '.ci/run full' runs it")
-	}
+	testmark.Slow(t)
 	folder := programs(t)
 	for _, page := range []string{"siblings.md", "quorums.md", "sessions.md"} {
 		t.Run(page, func(t *testing.T) { t.Parallel(); simulate(t, folder, page) })
@@ -158,7 +156,7 @@ func simulate(t *testing.T, folder, page string) {
 var tools = map[string]string{
 	"bin/cartwheel":    "true",
 	"bin/cartwheelctl": "true",
-	"-bench":           `test -n "$CARTWHEEL_GUIDES"`,
+	"-bench":           `test -n "$CARTWHEEL_DOCKER"`,
 	"kill":             "true",
 	"grpcurl":          "grpcurl -version",
 	"curl":             "curl --help all | grep -e --json",

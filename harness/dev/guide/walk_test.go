@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"cartwheel/internal/testmark"
 )
 
 // A terminal is one shell, so that variables and jobs persist from block to block.
@@ -106,9 +108,7 @@ func (term terminal) walk(t *testing.T, folder, page string) {
 // The test runs every page in a copy of the checkout, with the ports and containers that the page
 // names.
 func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
-	if os.Getenv("CARTWHEEL_GUIDES") == "" {
-		t.Skip("SKIPPED: needs Docker, fixed ports and minutes; 'make test NAME=guides' runs it")
-	}
+	testmark.NeedsDocker(t)
 	folder := t.TempDir()
 	must := func(t *testing.T, in, commands string) string {
 		out, code := shell(t, in, commands, "COPY="+folder)

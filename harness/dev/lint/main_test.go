@@ -1,7 +1,5 @@
 package lint
 
-//cartwheel:test norace
-
 import (
 	"log"
 	"os"

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // fakeProgram replaces go and every other program that a recipe runs. It logs its command line,
@@ -61,7 +63,7 @@ func newFakeCheckout(t *testing.T) fakeCheckout {
 		"path/go", "path/git", "path/protoc", "path/etcd", "bin/cartwheel", "bin/cartwheel-race",
 		"bin/tools/tell", "bin/tools/prepare", "harness/lab/bench/release.sh",
 		"harness/lab/bench/search.sh", "harness/lab/bench/hunts.sh", "harness/dev/make/vm.sh",
-		"path/golangci-lint", "path/shellcheck", "path/flake8", "path/mypy",
+		"path/golangci-lint", "path/shellcheck", "path/flake8", "path/mypy", ".ci/run",
 	} {
 		f.write(name, fakeProgram)
 	}
@@ -126,9 +128,7 @@ func namesOf(t *testing.T, target string) (names []string) {
 }
 
 func TestMakeFailsIfAnyStepFails(t *testing.T) {
-	if testing.Short() {
-		t.Skip(`it runs make hundreds of times, so it is left to "make lint"`)
-	}
+	testmark.Slow(t)
 
 	commands := []string{"test-partition", "test", "lint", "mutants", "nightly"}
 	for _, target := range targetsWithNames {

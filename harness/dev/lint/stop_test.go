@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"cartwheel/internal/testmark"
 )
 
 // stoppableGo is like the go command: a signal ends it at once, and it leaves its work folder and its
@@ -16,16 +18,18 @@ const stoppableGo = `#!/bin/bash
 [ "$1" = test ] || [ "$1" = build ] || exit 0
 mkdir "$GOTMPDIR/go-build"
 bash -c '
-	trap "echo signal >>\"$CALLS\"" INT TERM
+	trap "echo signal >>notes" INT TERM
 	echo started
-	until [ -s "$CALLS" ]; do sleep 0.1; done
+	until [ -s notes ]; do sleep 0.1; done
 	for _ in 1 2 3 4 5; do sleep 0.2; done
-	echo "cleaned up" >>"$CALLS"
+	echo "cleaned up" >>notes
 '
 exit 1
 `
 
 func TestStoppedMakeLeavesNoProcessAndNoFile(t *testing.T) {
+	testmark.Slow(t)
+
 	for name, c := range map[string]struct {
 		command      string
 		signal       syscall.Signal
@@ -74,7 +78,7 @@ func TestStoppedMakeLeavesNoProcessAndNoFile(t *testing.T) {
 			if err := job.Wait(); err == nil {
 				t.Error("the stopped job has succeeded")
 			}
-			if got, want := readText(t, filepath.Join(f.dir, "calls")), "signal\ncleaned up\n"; got != want {
+			if got, want := readText(t, filepath.Join(f.dir, "notes")), "signal\ncleaned up\n"; got != want {
 				t.Errorf("the child has noted %q, want %q", got, want)
 			}
 			if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {

@@ -1,31 +1,29 @@
 #!/usr/bin/env bash
-# Usage: test.sh unit | sim | slow | changed REVISION | exhaustive | race [-race] | golden |
-#                fuzz TIME | image-flags ARGUMENTS OF GO TEST
+# Usage: test.sh unit | changed REVISION | sim | slow | race [-race] | golden | fuzz TIME |
+#                image-flags ARGUMENTS OF GO TEST
 # Chooses the packages of a Make target, and runs "go test" on them.
 . harness/dev/make/common.sh
 
 # Property tests try the same cases each time, so that only a change can fail them. 0 draws a new seed.
 export RAPID_SEED=${RAPID_SEED:-1}
 
-# Tests say themselves how slow they are, by the names and the marks that CONTRIBUTING.md describes.
-slow_tests='_Slow$'
-# Tests in virtual time run one event after the other. With one thread for each package they take a
-# fifth less CPU time.
-one_thread=-cpu=1
+# The folders whose tests do whole runs in simulation.
+simulating=(./harness/{lab,reference,scenario,search}/... ./harness/launch ./workloads/...)
+# SHORT=1 leaves out the slow tests.
+short_flag=${SHORT:+-short}
+# The limit is for tests that hang. In .ci/run, a package may get little CPU time for 15 minutes.
+hang_limit=30m
 
-# packages_with PATTERN prints the packages with a test file in which a line matches.
-packages_with() {
-	{ grep -rlE --include='*_test.go' --exclude-dir=testdata --exclude-dir=results "$1" . || true; } |
-		sed 's,/[^/]*$,,; s,^\.,cartwheel,' | sort -u
+# slow_packages prints the packages in which a test file marks all tests as slow.
+slow_packages() {
+	{ grep -rlx --include='*_test.go' --exclude-dir=testdata --exclude-dir=results '//cartwheel:test slow' . || true; } |
+		sed 's,/[^/]*$,,; s,^\.,cartwheel,'
 }
-
-# marked WORDS prints the packages that have one of the marks, as in "marked 'sim|slow'".
-marked() { packages_with "^//cartwheel:test( [a-z]+)* ($1)( |\$)"; }
 
 # except PACKAGES copies the packages on its input, but not the given ones.
 except() { grep -vxF "${1:-none}" || true; }
 
-quick_packages() { go list ./... | except "$(marked 'sim|slow')"; }
+quick_packages() { go list ./... | except "$(slow_packages)"; }
 
 # changed_packages REVISION prints the packages with a file that differs from the revision.
 changed_packages() {
@@ -44,17 +42,13 @@ concurrent() {
 	done
 }
 
-# short FLAG PACKAGE... runs the short tests of packages, with one more flag of "go test". After ten
-# silent seconds it says how many packages are done.
-short() {
-	local flag=$1
-	shift
-	use_image_flags
+# run_with_progress PACKAGE... runs the quick tests of packages. After ten silent seconds it says how
+# many packages are done.
+run_with_progress() {
 	compile "the tests" -test "$@"
 	total=$(go list -f '{{if or .TestGoFiles .XTestGoFiles}}x{{end}}' "$@" | wc -w)
 	finished=0 printed=$SECONDS
-	# The limit is for tests that hang. In .ci/run, a package may get little CPU time for 15 minutes.
-	follow show_line show_silence go test -short -vet=off -timeout 25m "$flag" "$@"
+	follow show_line show_silence go test -short -vet=off -timeout $hang_limit "$@"
 }
 
 show_line() {
@@ -76,53 +70,37 @@ case $1 in
 unit)
 	command -v chromium >/dev/null ||
 		echo "skipping the tests of pages in a browser: they need the package chromium"
+	use_image_flags
 	packages=$(quick_packages)
-	short -skip="$slow_tests" $packages
-	;;
-sim)
-	packages=$(marked sim)
-	short $one_thread $packages
+	run_with_progress $packages
 	;;
 changed)
 	packages=$(changed_packages "$2")
 	use_image_flags
 	if [ -n "$packages" ]; then
-		go test -short -vet=off -skip "$slow_tests" $packages
+		go test -short -vet=off $packages
 	else
 		echo "no package with tests differs from $2"
 	fi
 	go test -short -vet=off -run '^TestScheduleIsReplayed$' ./harness/launch # whole runs, in simulation
 	;;
-exhaustive)
+sim)
 	use_image_flags
-	packages=$(marked sampled)
-	go test -vet=off -timeout 30m $packages
+	# Tests in virtual time run one event after the other. With one thread for each package they take a
+	# fifth less CPU time.
+	go test $short_flag -vet=off -timeout $hang_limit -cpu=1 "${simulating[@]}"
 	;;
 slow)
 	use_image_flags
-	if [ -n "${SHORT:-}" ]; then
-		status=0
-		packages=$(marked slow)
-		go test -short -vet=off -timeout 15m $packages || status=$?
-		packages=$(packages_with '^func Test.*_Slow\(' | except "$(marked 'sim|slow')")
-		go test -short -vet=off -timeout 15m -run "$slow_tests" $one_thread $packages || status=$?
-		exit $status
-	fi
-	# "make test NAME=race" runs all tests of the other packages, except those that need a plain build.
-	packages=$(marked norace && packages_with '^//go:build !race')
-	go test -vet=off -timeout 45m $packages
+	packages=$(go list ./... | except "$(go list "${simulating[@]}")")
+	go test $short_flag -vet=off -timeout $hang_limit $packages
 	;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	use_image_flags
-	if [ -n "${SHORT:-}" ]; then
-		packages=$(quick_packages | except "$(marked 'norace|slowrace')" | concurrent)
-		flags="-short -timeout 15m -skip $slow_tests"
-	else
-		packages=$(go list ./... | except "$(marked norace)")
-		flags="-timeout 45m" # for tests that hang: on two busy cores one package needs over 15 minutes
-	fi
-	CGO_ENABLED=${2:+1} go test ${2:-} -vet=off $flags $packages
+	if [ -n "${SHORT:-}" ]; then packages=$(quick_packages); else packages=$(go list ./...); fi
+	packages=$(concurrent <<<"$packages")
+	CGO_ENABLED=${2:+1} go test ${2:-} $short_flag -vet=off -timeout 1h $packages
 	;;
 golden)
 	packages=$(grep -rlE --include='*_test.go' 'flag.Bool\("rewrite"|cockroachdb/datadriven"' \

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // A method is one way to install cartwheel.
@@ -26,12 +28,9 @@ var methods = []method{
 	{"Debian package", `dpkg-deb -x $made/*.deb $into`, "usr/bin", false},
 }
 
-// TestInstalledProgramsNeedNoCheckout installs cartwheel in every way and uses it elsewhere. It
-// links all programs several times, so "make test" leaves it out.
+// TestInstalledProgramsNeedNoCheckout installs cartwheel in every way and uses it elsewhere.
 func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
-	if os.Getenv("CARTWHEEL_INSTALL") != "1" {
-		t.Skip("SKIPPED: takes minutes; 'make test NAME=install' runs it")
-	}
+	testmark.NeedsDocker(t)
 	made := t.TempDir()
 	if !testing.Short() {
 		command(t, "../../..", nil, "sh", "-c",
@@ -40,8 +39,8 @@ func TestInstalledProgramsNeedNoCheckout(t *testing.T) {
 	}
 	for _, w := range methods {
 		t.Run(w.name, func(t *testing.T) {
-			if testing.Short() && !w.short {
-				t.Skip("SKIPPED: takes minutes; 'make test NAME=install' runs it without SHORT")
+			if !w.short {
+				testmark.Slow(t)
 			}
 			if _, err := exec.LookPath("dpkg-deb"); strings.Contains(w.install, "dpkg") && err != nil {
 				t.Skip("SKIPPED: needs dpkg-deb")
@@ -76,10 +75,6 @@ func use(t *testing.T, bin, elsewhere string, commit bool) {
 	output := command(t, elsewhere, nil, cartwheel, "sim", "--seeds", "30", "--time", "10s",
 		"--allow-unknown")
 	t.Logf("cartwheel sim:\n%s", output)
-	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
-		t.Log("CARTWHEEL_DOCKER=1 also runs it in containers")
-		return
-	}
 	output = command(t, elsewhere, nil, cartwheel, "test", "--nemesis", "pause", "--time", "10s", "--seed",
 		"7")
 	t.Logf("cartwheel test:\n%s", output)

@@ -16,10 +16,12 @@ import (
 	"cartwheel/harness/dev/batchtest"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/reference"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads/kv"
 )
 
-func TestCheckFindsTheSameInBatchesOfRandomHistories_Slow(t *testing.T) {
+func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
+	testmark.Slow(t)
 	bugs := []checkertest.Bug{
 		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
 		checkertest.DropsWrites, checkertest.BlindReplace, checkertest.NoAntiEntropy,

@@ -25,17 +25,19 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/resource"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
 
 var (
-	soakOps     = flag.Int("soak-ops", 0, "operations of TestSoak_Slow, for measurements")
-	soakResults = flag.String("soak-results", "", "folder in which TestSoak_Slow leaves its runs")
+	soakOps     = flag.Int("soak-ops", 0, "operations of TestSoak, for measurements")
+	soakResults = flag.String("soak-results", "", "folder in which TestSoak leaves its runs")
 )
 
-// TestSoak_Slow runs a store under pauses in virtual time, and plants one lost write near the end.
-func TestSoak_Slow(t *testing.T) {
+// TestSoak runs a store under pauses in virtual time, and plants one lost write near the end.
+func TestSoak(t *testing.T) {
+	testmark.Slow(t)
 	for workload, model := range map[string]harness.ConsistencyModel{
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {

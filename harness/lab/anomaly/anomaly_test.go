@@ -1,6 +1,6 @@
 package anomaly
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"fmt"

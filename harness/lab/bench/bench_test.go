@@ -1,6 +1,6 @@
 package bench
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"context"

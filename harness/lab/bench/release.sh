@@ -129,7 +129,7 @@ if [ "${4:-}" = long ]; then
 	echo "${row/COUNTS/$(operations 2.log) and $(operations 3.log)}"
 
 	for workload in register unique cart; do
-		soak="./soak -test.run TestSoak_Slow/$workload -soak-ops"
+		soak="./soak -test.run TestSoak/$workload -soak-ops"
 		compare "a whole run of $workload, $ops operations against a tenth" "$soak $((ops / 10))" "$soak $ops"
 	done
 	exit

@@ -1,6 +1,6 @@
 package mutants
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"os"

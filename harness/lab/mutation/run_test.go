@@ -1,6 +1,6 @@
 package mutation
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"bytes"

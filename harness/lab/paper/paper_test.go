@@ -1,6 +1,6 @@
 package paper
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
 package sim_test
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
 package export
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"fmt"

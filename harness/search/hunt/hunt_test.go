@@ -1,6 +1,6 @@
 package hunt
 
-//cartwheel:test sim sampled
+//cartwheel:test slow
 
 import (
 	"cmp"

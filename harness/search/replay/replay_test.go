@@ -1,6 +1,6 @@
 package replay
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"bytes"

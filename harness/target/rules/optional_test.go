@@ -48,9 +48,6 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"client.py", "client.go", "client.sh"} {
 		t.Run(name, func(t *testing.T) {
-			if testing.Short() && name != "client.py" {
-				t.Skip("SKIPPED: it is compiled, or starts processes for each operation")
-			}
 			t.Parallel()
 			functions := slices.DeleteFunc(harness.Optional.Functions(), func(f string) bool {
 				return f == harness.PutIfAbsent // the examples have no conditional writes

@@ -1,7 +1,5 @@
 package imported
 
-//cartwheel:test norace sampled
-
 import (
 	"flag"
 	"os"

@@ -10,10 +10,12 @@ import (
 	"unicode/utf16"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 )
 
 // Each history has a convention of another tool, and is saved in every supported encoding.
-func TestFormatsAndEncodingsDoNotChangeTheVerdict_Slow(t *testing.T) {
+func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
+	testmark.Slow(t)
 	one := formatEDN("0 invoke write 1", "0 ok write 1")
 	read1 := formatEDN("1 invoke read nil", "1 ok read 1")
 	stale := one + formatEDN("0 invoke write 2", "0 ok write 2") + read1

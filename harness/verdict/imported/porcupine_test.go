@@ -5,10 +5,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/testmark"
 )
 
 // Porcupine's module has logs of a store that appends text, with their verdicts in their names.
-func TestPorcupinesStoreLogsGetTheirPublishedVerdicts_Slow(t *testing.T) {
+func TestPorcupinesStoreLogsGetTheirPublishedVerdicts(t *testing.T) {
+	testmark.Slow(t)
 	dir, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
 		"github.com/anishathalye/porcupine").Output()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/internal/testmark"
 	"cartwheel/workloads/kv"
 )
 
@@ -31,7 +32,8 @@ var (
 	siblings     = []string{"quorum+siblings > siblings", "check quorum+siblings > check"}
 )
 
-func TestNoHistoryPassesAModelAndFailsAWeakerOne_Slow(t *testing.T) {
+func TestNoHistoryPassesAModelAndFailsAWeakerOne(t *testing.T) {
+	testmark.Slow(t)
 	imported := []string{"check > check quorum > check quorum+lww"}
 	for name, c := range map[string]struct {
 		historyKind

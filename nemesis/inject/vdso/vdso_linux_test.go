@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"cartwheel/harness"
+	"cartwheel/internal/testmark"
 	"cartwheel/nemesis/inject/procfs"
 )
 
@@ -209,7 +210,8 @@ func TestStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 }
 
 // These waits of 200 ms would take a day if the server did not end them.
-func TestWaitsForAbsoluteDeadlinesEnd_Slow(t *testing.T) {
+func TestWaitsForAbsoluteDeadlinesEnd(t *testing.T) {
+	testmark.Slow(t)
 	for _, call := range []string{"futex", "sleep"} {
 		for _, healed := range []bool{false, true} {
 			f, node := newFixture(t), child(t, call)

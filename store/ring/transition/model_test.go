@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"cartwheel/internal/testmark"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 )
@@ -459,7 +460,8 @@ func runModel(t *testing.T, seed uint64, mayKill bool) *model {
 // No read misses a write that was acknowledged before it began, despite joins, leaves, aborts,
 // concurrent proposals and delayed gossip. In every other run a node dies permanently, and may be
 // removed by force.
-func TestNoReadMissesAnAcknowledgedWrite_Slow(t *testing.T) {
+func TestNoReadMissesAnAcknowledgedWrite(t *testing.T) {
+	testmark.Slow(t)
 	reads, changes := 0, 0
 	for seed := range uint64(300) {
 		m := runModel(t, seed, seed%2 == 1)

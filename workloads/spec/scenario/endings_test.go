@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	. "github.com/onsi/gomega"
+
+	"cartwheel/internal/testmark"
 )
 
 // serveMockStore serves one map as three nodes, and returns their addresses. The store loses the
@@ -148,9 +150,7 @@ func testSignals(t *testing.T, m userModule) {
 }
 
 func skipLongWait(t *testing.T) {
-	if testing.Short() {
-		t.Skip("SKIPPED: waits for ten seconds")
-	}
+	testmark.Slow(t)
 }
 
 func testTimeoutOfGoTest(t *testing.T, m userModule) {

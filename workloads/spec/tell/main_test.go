@@ -1,6 +1,6 @@
 package main
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"bytes"

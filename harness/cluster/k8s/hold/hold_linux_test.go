@@ -1,6 +1,6 @@
 package hold
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"bufio"

@@ -1,6 +1,6 @@
 package job
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"context"

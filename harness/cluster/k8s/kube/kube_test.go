@@ -1,6 +1,6 @@
 package kube
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"encoding/json"

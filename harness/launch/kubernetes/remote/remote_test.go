@@ -1,6 +1,6 @@
 package remote
 
-//cartwheel:test slow norace
+//cartwheel:test slow
 
 import (
 	"bytes"

@@ -1,6 +1,6 @@
 package invariant_test
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"context"

@@ -10,9 +10,11 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/dev/browsertest"
 	"cartwheel/harness/search/hunt/result"
+	"cartwheel/internal/testmark"
 )
 
-func TestPageInABrowser_Slow(t *testing.T) {
+func TestPageInABrowser(t *testing.T) {
+	testmark.Slow(t)
 	dir := t.TempDir()
 	found := result.Group{What: browsertest.HostileText, Count: 3, Problem: browsertest.HostileText}
 	err := WritePage(dir, result.Result{
@@ -25,7 +27,8 @@ func TestPageInABrowser_Slow(t *testing.T) {
 	browsertest.Open(browsertest.Start(t), t, browsertest.ServeFiles(t, dir)+"/"+PageFile).ExpectHostileText()
 }
 
-func TestEvidenceFitsAPhone_Slow(t *testing.T) {
+func TestEvidenceFitsAPhone(t *testing.T) {
+	testmark.Slow(t)
 	dir := t.TempDir()
 	r, _ := huntWithLostWrite(dir, browsertest.HostileText)
 	if err := WritePage(dir, r); err != nil {

@@ -1,6 +1,6 @@
 package trial
 
-//cartwheel:test sim norace
+//cartwheel:test slow
 
 import (
 	"context"

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/internal/storeerror"
+	"cartwheel/internal/testmark"
 )
 
 const grpcScan = "scan: {call: List, body: {prefix: $prefix, limit: $limit, after: $next}, " +
@@ -186,7 +187,8 @@ func TestPutTTLSendsTheTimeToLive(t *testing.T) {
 	}
 }
 
-func TestDescribedListingsAndExpiryAreChecked_Slow(t *testing.T) {
+func TestDescribedListingsAndExpiryAreChecked(t *testing.T) {
+	testmark.Slow(t)
 	for _, workload := range []string{"scan", "ttl"} {
 		s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: workload, Time: 20 * time.Second}}
 		s.expect(t, harness.Valid)
@@ -196,18 +198,21 @@ func TestDescribedListingsAndExpiryAreChecked_Slow(t *testing.T) {
 	}
 }
 
-func TestWrongPathOfTheTokenAccusesNoStore_Slow(t *testing.T) {
+func TestWrongPathOfTheTokenAccusesNoStore(t *testing.T) {
+	testmark.Slow(t)
 	s := fakeStore{scan: "next: token", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.expect(t, harness.Unknown, "check the paths in api.scan")
 }
 
-func TestListingThatEndsEarlyNeedsNoQuestionOnceALaterPageHadKeys_Slow(t *testing.T) {
+func TestListingThatEndsEarlyNeedsNoQuestionOnceALaterPageHadKeys(t *testing.T) {
+	testmark.Slow(t)
 	s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.listsBelowCursor = true
 	s.expect(t, harness.Invalid)
 }
 
-func TestPageInANewFormIsAskedAbout_Slow(t *testing.T) {
+func TestPageInANewFormIsAskedAbout(t *testing.T) {
+	testmark.Slow(t)
 	s := fakeStore{scan: "next: cursor", test: engine.Test{Workload: "scan", Time: 20 * time.Second}}
 	s.override = func(r fakeRequest) string {
 		if r.F == harness.Scan && r.Node == "n2" && r.sinceLoad > time.Second {
@@ -229,7 +234,8 @@ func TestPageWithoutItsListIsAskedAbout(t *testing.T) {
 	s.expect(t, harness.Invalid)
 }
 
-func TestFormOfAllListingsIsAskedAbout_Slow(t *testing.T) {
+func TestFormOfAllListingsIsAskedAbout(t *testing.T) {
+	testmark.Slow(t)
 	const byKey = "call: GET /$prefix/$limit/$last"
 	for line, s := range map[string]fakeStore{
 		`listed-as: "/$key"`:        {scan: "next: cursor", listedAs: "/%s"},

@@ -1,7 +1,5 @@
 package apiclient
 
-//cartwheel:test sampled slowrace
-
 import (
 	"fmt"
 	"math/rand/v2"
@@ -17,6 +15,7 @@ import (
 	"cartwheel/harness/verdict"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/secret"
+	"cartwheel/internal/testmark"
 )
 
 const (
@@ -44,7 +43,8 @@ func oneofStore(put, refusedWrite, refusedRead string) fakeStore {
 	}
 }
 
-func TestUndescribedRefusalIsAskedAboutOnce_Slow(t *testing.T) {
+func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
+	testmark.Slow(t)
 	for line, s := range map[string]fakeStore{
 		`{$status: 202, ok: true}`:               {created: `201 {"ok":true}`, refusedWrite: `202 {"ok":true}`},
 		`{$status: 200, error: "no quorum"}`:     {created: `200 {"ok":true}`, refusedWrite: `200 {"ok":true,"error":"no quorum"}`},
@@ -92,7 +92,8 @@ func TestUndescribedRefusalIsAskedAboutOnce_Slow(t *testing.T) {
 	}
 }
 
-func TestErrorBesideASignOfSuccessIsAskedAbout_Slow(t *testing.T) {
+func TestErrorBesideASignOfSuccessIsAskedAbout(t *testing.T) {
+	testmark.Slow(t)
 	const stored = proto3 + foundReply +
 		`enum S { STORED = 0; BUSY = 1; } message PutReply { S status = 1; string error = 2; }`
 
@@ -163,7 +164,8 @@ func TestQuotedUnusualValuesAreNoNewFormOfAnswer(t *testing.T) {
 	}
 }
 
-func TestDescribedRefusalIsValid_Slow(t *testing.T) {
+func TestDescribedRefusalIsValid(t *testing.T) {
+	testmark.Slow(t)
 	const (
 		success = foundReply + `message PutReply { bool success = 1; }`
 		proto2  = `syntax = "proto2"; message GetReply { optional string value = 1; optional bool found = 2; } `
@@ -380,7 +382,8 @@ func drawStore(r *rand.Rand) (s fakeStore) {
 	return s
 }
 
-func TestRandomFormsOfAnswersGiveNoWrongVerdict_Slow(t *testing.T) {
+func TestRandomFormsOfAnswersGiveNoWrongVerdict(t *testing.T) {
+	testmark.Slow(t)
 	seeds := 60
 	if testing.Short() {
 		seeds = 3

@@ -1,6 +1,6 @@
 package columntest_test
 
-//cartwheel:test sim
+//cartwheel:test slow
 
 import (
 	"context"
