@@ -29,8 +29,7 @@ commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
 # SHORT=1 leaves out the tests that are marked as slow, all seeded bugs but one, and the vet for macOS.
-docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
-	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
+docker_test = $(scripts)/test.sh docker
 
 # "make suite NAME=kill" runs the rule suite/kill. NAME counts only on the command line, because WSL
 # sets it in the environment. It is not passed on, because a nested "make test" would take it.
@@ -204,8 +203,7 @@ test/ssh: go ## test the SSH backend on containers that run etcd; needs Docker o
 
 .PHONY: test/kubernetes
 test/kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker
-	CARTWHEEL_KUBERNETES=1 $(scripts)/test.sh image-flags -v -count=1 -p 1 -timeout 60m \
-		./harness/cluster/k8s/... ./harness/launch/kubernetes/...
+	@CARTWHEEL_KUBERNETES=1 $(docker_test) -p 1 ./harness/cluster/k8s/... ./harness/launch/kubernetes/...
 
 .PHONY: test/guides
 test/guides: go ## run the commands in docs/store/guide and check their output; needs Docker

@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 func programs(t *testing.T) string {
 	t.Helper()
 	built.once.Do(func() {
-		if built.dir, built.err = os.MkdirTemp("", "cartwheel-compat-"); built.err != nil {
+		if built.dir, built.err = os.MkdirTemp(os.Getenv("GOTMPDIR"), "cartwheel-compat-"); built.err != nil {
 			return
 		}
 		// Use the same flags as the tests, to share their build cache, and omit debug symbols to

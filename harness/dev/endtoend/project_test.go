@@ -44,7 +44,7 @@ func TestMain(m *testing.M) {
 }
 
 var install = sync.OnceValue(func() (err error) {
-	if prefix, err = os.MkdirTemp("", "cartwheel-endtoend-"); err != nil {
+	if prefix, err = os.MkdirTemp(os.Getenv("GOTMPDIR"), "cartwheel-endtoend-"); err != nil {
 		return err
 	}
 	for _, c := range []*exec.Cmd{

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Usage: test.sh unit | changed REVISION | sim | slow | race [-race] | golden | fuzz TIME |
-#                image-flags ARGUMENTS OF GO TEST
+#                docker ARGUMENTS OF GO TEST
 # Chooses the packages of a Make target, and runs "go test" on them.
 . harness/dev/make/common.sh
 
@@ -113,9 +113,11 @@ fuzz)
 		go test "${target%/*}" -run '^$' -fuzz "^${target##*:}\$" -fuzztime "$2"
 	done
 	;;
-image-flags)
+docker)
 	use_image_flags
-	go test "${@:2}"
+	# A test that a signal ends cannot remove its containers.
+	trap 'go run ./harness/cmd/cartwheel clean --except-kept; exit 130' HUP INT TERM
+	CARTWHEEL_DOCKER=1 go test $short_flag -v -count=1 -vet=off -timeout 2h "${@:2}"
 	;;
 *) die "test.sh: unknown mode $1" ;;
 esac
