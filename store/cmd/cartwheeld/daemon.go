@@ -67,6 +67,10 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 // serveRestartingOnDamage serves a node until ctx ends. It restarts the node if its files are
 // damaged.
 func serveRestartingOnDamage(ctx context.Context, s settings, log *slog.Logger) error {
+	if err := checkDataDir(s.data); err != nil {
+		return err
+	}
+
 	syscall.Umask(groupAndOthers)
 	s.fitConnectionLimits(openFilesLimit(), log)
 	for {

@@ -5,26 +5,20 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 )
 
 // groupAndOthers are the permissions that no file of a node has. They are the daemon's umask,
 // because Pebble has no option for the modes of its files.
 const groupAndOthers = 0o077
 
-// nodeFileName matches the names that a node uses in its data directory, such as data.damaged.2.
-var nodeFileName = regexp.MustCompile(
-	`^((data|hints)(\.(damaged|discarded)(\.\d+)?)?|backups|restoring|(identity|history|disks|damage)(\.new)?)$`)
-
 // restrictToOwner takes all permissions from the group and from others, for a node's files in dir
 // that were made under another umask. It follows no links in dir. If dir has other files too, as
 // /tmp does, those files and dir itself stay as they are.
 func restrictToOwner(dir string) error {
 	entries, err := os.ReadDir(dir)
-	errs, shared := []error{err}, err != nil
+	errs, shared := []error{err}, err != nil || isShared(entries)
 	for _, e := range entries {
 		if !nodeFileName.MatchString(e.Name()) {
-			shared = shared || e.Name() != "lost+found"
 			continue
 		}
 		_ = filepath.WalkDir(filepath.Join(dir, e.Name()), func(path string, e fs.DirEntry, err error) error {
