@@ -112,7 +112,7 @@ func (p preparedJob) newDockerCluster(ctx context.Context) (harness.Cluster, err
 	}
 
 	pods := p.store.Pods.Options(p.Session)
-	pods.Run, pods.Nodes, pods.Image = runname.Unique(), k.Nodes, image
+	pods.Run, pods.Nodes, pods.Image, pods.Keep = runname.Unique(), k.Nodes, image, p.job.Keep
 	p.Test.Placement = cmp.Or(k.Placement, engine.Placement(p.Session.Terms.Prefix))
 	pods.Capture, pods.Logger, pods.Network = k.Capture, p.job.Logger, p.Test.Placement.Network()
 	if pods.Project != nil {

@@ -100,7 +100,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 
 	all, nodes, err := findContainers(ctx, cli, a)
 	if err == nil && hasAbandonedSidecar(nodes, all) {
-		if _, err = clean(ctx, cli, Stale); err == nil {
+		if _, err = clean(ctx, cli, Scope{}); err == nil {
 			all, nodes, err = findContainers(ctx, cli, a)
 		}
 	}

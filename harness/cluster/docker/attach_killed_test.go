@@ -103,7 +103,7 @@ func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
 	}
 	k := startCommand(t, child)
 	k.awaitOutput(t, "faults are injected")
-	if done, err := Clean(t.Context(), Stale); err != nil || done.Released > 0 {
+	if done, err := Clean(t.Context(), Scope{}); err != nil || done.Released > 0 {
 		t.Errorf("Clean restored the nodes of a live run: %+v, %v", done, err)
 	}
 	struck := fmt.Sprint(f.states(names))
@@ -120,7 +120,7 @@ func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
 	mustSucceed(t, f.factory.cli.ContainerKill(t.Context(), sidecarName(c.ID), "KILL"),
 		f.factory.cli.ContainerKill(t.Context(), names[3], "STOP"))
 
-	done, err := Clean(t.Context(), Stale)
+	done, err := Clean(t.Context(), Scope{})
 	if err != nil || done.Released != 4 {
 		t.Errorf("got %+v, %v, want 4 nodes restored", done, err)
 	}

@@ -174,7 +174,7 @@ var errAlreadyAttached = errors.New("another run is attached to it")
 // alreadyAttachedError returns an error that names the run attached to c, given the labels of its
 // sidecar.
 func (c userContainer) alreadyAttachedError(sidecar map[string]string) error {
-	remedy := "wait for it to finish, or stop it and run 'cartwheel clean'"
+	remedy := "wait for it to finish, or stop it and run 'cartwheel clean --run " + sidecar[labelRun] + "'"
 	if IsOrphaned(sidecar) {
 		remedy = "it is gone, and 'cartwheel clean' says what keeps it from being removed"
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -21,16 +20,22 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// A Scope says what [Clean] removes.
-type Scope int
+// A Scope says what [Clean] removes. The zero value has the runs whose process is proven to have
+// ended, see [IsOrphaned], unless their cluster was kept.
+type Scope struct {
+	Kept bool   // also the kept clusters of those runs
+	All  bool   // all runs, including live ones
+	Run  string // only the run of this name, even if it is live
+	// Images adds the unused images, unless a run may still be going: it may need them later.
+	Images bool
+}
 
-// Scopes.
-const (
-	Stale Scope = iota // the objects of runs whose process is gone
-	All                // the objects of all runs, including live ones
-	// Images is Stale plus unused images, which the next run builds again.
-	Images
-)
+func (s Scope) includes(o engineObject) bool {
+	if s.Run != "" {
+		return o.run == s.Run
+	}
+	return s.All || (s.Kept || !o.isKept()) && IsOrphaned(o.labels)
+}
 
 // Cleaned counts the objects that were removed. Released counts the attached nodes that were
 // restored.
@@ -39,16 +44,8 @@ type Cleaned struct {
 	// Leaked counts the empty networks that the engine refuses to remove until it is restarted.
 	// They do not disturb other runs, so they are not an error.
 	Leaked int
-}
-
-// Plus returns the sum of two counts. Every cleanup meets the same leaked networks again, so Plus
-// takes the larger count of those.
-func (c Cleaned) Plus(d Cleaned) Cleaned {
-	return Cleaned{
-		c.Runs + d.Runs, c.Containers + d.Containers, c.Networks + d.Networks,
-		c.Volumes + d.Volumes, c.Images + d.Images, c.Released + d.Released,
-		max(c.Leaked, d.Leaked),
-	}
+	// Spared describes the runs that may still be going, each beginning with its name.
+	Spared []string
 }
 
 // Clean removes the objects that runs have created, which it finds by their labels. It returns
@@ -71,16 +68,17 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	runs, leases := map[string]bool{}, map[string]bool{}
 	var removeErr error
 	for round := range cleanRounds {
-		condemned, err := listRemovable(ctx, cli, scope == All)
+		condemned, spared, err := listRemovable(ctx, cli, scope)
 		if err != nil {
 			return done, fmt.Errorf("clean: %w", err)
 		}
+		done.Spared = spared.describeLiveRuns()
 		if removeErr, done.Leaked = nil, 0; condemned.isEmpty() {
 			break
 		}
 
-		for _, path := range condemned.leasePaths(machineName()) {
-			leases[path] = true
+		for _, o := range condemned.all() {
+			leases[o.labels[labelLease]] = true
 		}
 
 		removeErr = condemned.remove(ctx, cli, runs, &done)
@@ -100,7 +98,7 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	for path := range leases {
 		removeStaleLease(path)
 	}
-	if scope != Images {
+	if !scope.Images || len(done.Spared) > 0 {
 		return done, nil
 	}
 
@@ -109,13 +107,11 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	return done, wrapError(err, "clean")
 }
 
-// listRemovable lists the objects of all runs, or of those whose process is gone.
-func listRemovable(ctx context.Context, cli *client.Client, all bool) (inventory, error) {
+// listRemovable divides the objects of all runs into those in the scope and the others.
+func listRemovable(ctx context.Context, cli *client.Client, scope Scope) (removable, spared inventory, err error) {
 	objects, err := listObjects(ctx, cli, runFilter(""))
-	machine, now := machineName(), time.Now()
-	return objects.filterByOwner(func(o ownerProcess) bool {
-		return all || o.isGone(machine, now, isLeaseHolderGone)
-	}), err
+	removable = objects.filter(scope.includes)
+	return removable, objects.filter(func(o engineObject) bool { return !scope.includes(o) }), err
 }
 
 // ignoreNotFound returns the error of a removal, or nil if the object was already gone.
@@ -129,12 +125,14 @@ func ignoreNotFound[T any](_ T, err error) error {
 // An engineObject is a container, network or volume that a run created.
 type engineObject struct {
 	id, name, run   string
-	owner           ownerProcess
+	labels          map[string]string
 	userContainerID string // for a sidecar: the ID of the user's container
 	role            string
 }
 
 func (o engineObject) isSidecar() bool { return o.userContainerID != "" }
+
+func (o engineObject) isKept() bool { return o.labels[labelKept] == "true" }
 
 // An inventory lists objects by type.
 type inventory struct {
@@ -145,10 +143,12 @@ func (v inventory) size() int { return len(v.containers) + len(v.networks) + len
 
 func (v inventory) isEmpty() bool { return v.size() == 0 }
 
-func (v inventory) filterByOwner(f func(ownerProcess) bool) inventory {
+func (v inventory) all() []engineObject { return slices.Concat(v.containers, v.networks, v.volumes) }
+
+func (v inventory) filter(f func(engineObject) bool) inventory {
 	pick := func(all []engineObject) (kept []engineObject) {
 		for _, o := range all {
-			if f(o.owner) {
+			if f(o) {
 				kept = append(kept, o)
 			}
 		}
@@ -157,15 +157,19 @@ func (v inventory) filterByOwner(f func(ownerProcess) bool) inventory {
 	return inventory{pick(v.containers), pick(v.networks), pick(v.volumes)}
 }
 
-// leasePaths returns the lock files of the inventory's owners on this machine, without duplicates.
-func (v inventory) leasePaths(machine string) []string {
-	paths := map[string]bool{}
-	for _, o := range slices.Concat(v.containers, v.networks, v.volumes) {
-		if o.owner.machine == machine && o.owner.lease != "" {
-			paths[o.owner.lease] = true
+// describeLiveRuns returns a line for each run whose process may still live.
+func (v inventory) describeLiveRuns() (runs []string) {
+	for _, o := range v.all() {
+		if !IsOrphaned(o.labels) {
+			runs = append(runs, o.describeRun())
 		}
 	}
-	return slices.Sorted(maps.Keys(paths))
+	slices.Sort(runs)
+	return slices.Compact(runs)
+}
+
+func (o engineObject) describeRun() string {
+	return fmt.Sprintf("%s, process %s on %s", o.run, o.labels[labelPid], o.labels[labelMachine])
 }
 
 // listObjects finds all objects that match.
@@ -173,7 +177,7 @@ func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inven
 	var v inventory
 	object := func(id, name string, labels map[string]string) engineObject {
 		return engineObject{
-			id: id, name: name, run: labels[labelRun], owner: ownerOf(labels),
+			id: id, name: name, run: labels[labelRun], labels: labels,
 			userContainerID: labels[labelAttached], role: labels[labelRole],
 		}
 	}

@@ -8,19 +8,19 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// PreviewClean describes each object that [Clean] would remove with the scopes, as in "volume NAME".
-// It changes nothing.
-func PreviewClean(ctx context.Context, scopes ...Scope) ([]string, error) {
+// PreviewClean describes each object that [Clean] would remove, as in "volume NAME". It changes
+// nothing.
+func PreviewClean(ctx context.Context, scope Scope) ([]string, error) {
 	cli, err := connectEngine(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("clean: %w", err)
 	}
 	defer func() { _ = cli.Close() }()
-	return previewClean(ctx, cli, scopes...)
+	return previewClean(ctx, cli, scope)
 }
 
-func previewClean(ctx context.Context, cli *client.Client, scopes ...Scope) (objects []string, err error) {
-	removable, err := listRemovable(ctx, cli, slices.Contains(scopes, All))
+func previewClean(ctx context.Context, cli *client.Client, scope Scope) (objects []string, err error) {
+	removable, spared, err := listRemovable(ctx, cli, scope)
 	if err != nil {
 		return nil, fmt.Errorf("clean: %w", err)
 	}
@@ -39,7 +39,7 @@ func previewClean(ctx context.Context, cli *client.Client, scopes ...Scope) (obj
 		objects = append(objects, "volume "+o.name)
 	}
 
-	if slices.Contains(scopes, Images) {
+	if scope.Images && len(spared.describeLiveRuns()) == 0 {
 		tags, err := unusedImageTags(ctx, cli, labelImageKind, removable.containers)
 		if err != nil {
 			return nil, fmt.Errorf("clean: %w", err)

@@ -50,7 +50,7 @@ type linkFaults interface {
 // runningCluster is the state that Start creates. Only the set of pods changes afterwards.
 type runningCluster struct {
 	cli             *client.Client
-	lease           *lease
+	releaseClaim    func()
 	factory         *podFactory
 	iptablesBackend string // "nft" or "legacy"
 	tracers         tracerSidecars
@@ -175,16 +175,19 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 
 // launch does the work of Start, given a connection to the engine.
 func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningCluster, err error) {
-	if done, err := clean(ctx, cli, Stale); err != nil {
+	if done, err := clean(ctx, cli, Scope{}); err != nil {
 		c.opts.Logger.Warn("stale runs not removed", "err", err)
 	} else if done.Runs > 0 {
 		c.opts.Logger.Info("stale runs removed",
 			"runs", done.Runs, "containers", done.Containers, "released", done.Released)
 	}
 
-	held, err := acquireRunLease(ctx, c.opts.Run)
+	labels, release, err := claimUnusedName(ctx, cli, c.opts.Run)
 	if err != nil {
 		return nil, err
+	}
+	if c.opts.Keep {
+		labels[labelKept] = "true"
 	}
 
 	disks := new(loopDisks)
@@ -195,20 +198,11 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 			defer cancel()
 			err = errors.Join(err, removeRun(cleanupCtx, cli, c.opts.Run))
 			disks.close()
-			held.release()
+			release()
 		}
 	}()
 
-	// We hold the lease, so any object with this run's name is a leftover.
-	if err := removeRun(ctx, cli, c.opts.Run); err != nil {
-		return nil, err
-	}
-
-	plan := &podFactory{cli: cli, opts: c.opts, links: c.links, labels: ownerProcess{
-		machine: machineName(), lease: held.path,
-		since: time.Now(),
-	}.labels(c.opts.Run)}
-
+	plan := &podFactory{cli: cli, opts: c.opts, links: c.links, labels: labels}
 	plan.usesLoopDevices, plan.disks = c.loop.wanted.Load(), disks
 	if plan.hostImage, err = c.opts.ensureToolsImage(ctx, cli); err != nil {
 		return nil, err
@@ -219,9 +213,29 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 		}
 	}
 
-	r = &runningCluster{cli: cli, lease: held, factory: plan}
+	r = &runningCluster{cli: cli, releaseClaim: release, factory: plan}
 	r.pods, r.iptablesBackend, err = c.createPods(ctx, plan)
 	return r, err
+}
+
+// claimUnusedName is [Claim] for a run whose name no container or volume has. Those may belong to a
+// kept cluster, or to a run whose lease cannot be seen from here.
+func claimUnusedName(
+	ctx context.Context, cli *client.Client, run string,
+) (labels map[string]string, release func(), err error) {
+	if labels, release, err = Claim(ctx, run); err != nil {
+		return nil, nil, err
+	}
+
+	others, err := listObjects(ctx, cli, runFilter(run))
+	if err == nil && len(others.containers)+len(others.volumes) > 0 {
+		err = fmt.Errorf("another run is named %s: remove it with 'cartwheel clean --run %[1]s'", run)
+	}
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return labels, release, nil
 }
 
 // startOwnPods creates a network and starts the store's pods in it.
@@ -288,7 +302,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	c.mu.Unlock()
 
 	r.factory.disks.close()
-	r.lease.release()
+	r.releaseClaim()
 	if err := c.links.Stop(ctx); err != nil {
 		return fmt.Errorf("stop: %w", err)
 	}

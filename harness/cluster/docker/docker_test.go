@@ -439,7 +439,7 @@ func TestClustersRunSideBySide(t *testing.T) {
 	a := startCluster(t, o)
 	o.Run += "-2"
 	b := startCluster(t, o)
-	cleaned, err := Clean(t.Context(), Stale)
+	cleaned, err := Clean(t.Context(), Scope{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -236,11 +236,11 @@ func withTemporaryRun(
 	ctx context.Context, cli *client.Client, image, what string, try func(*podFactory) error,
 ) (err error) {
 	run := what + "-" + runname.Unique()
-	l, err := acquireLease("run-" + run)
+	labels, release, err := Claim(ctx, run)
 	if err != nil {
 		return err
 	}
-	defer l.release()
+	defer release()
 
 	p := &podFactory{
 		// The subnet is reserved for documentation (RFC 5737), so it is not in use.
@@ -250,7 +250,7 @@ func withTemporaryRun(
 		network:   "bridge",
 		subnet:    netip.MustParsePrefix("192.0.2.0/24"),
 		opts:      Options{Run: run, Port: 1}.withDefaults(),
-		labels:    ownerProcess{machine: machineName(), lease: l.path, since: time.Now()}.labels(run),
+		labels:    labels,
 	}
 	defer func() {
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
@@ -276,16 +276,15 @@ func (p *podFactory) startIdleHost(ctx context.Context, extraCapabilities ...str
 }
 
 func (r *Report) checkLeftovers(ctx context.Context, cli *client.Client) {
-	all, err := listObjects(ctx, cli, runFilter(""))
+	stale, others, err := listRemovable(ctx, cli, Scope{})
 	if err != nil {
 		r.addCheck("leftovers", LevelLimited, err.Error(), "")
 		return
 	}
 
-	machine, now := machineName(), time.Now()
-	stale := all.filterByOwner(func(o ownerProcess) bool { return o.isGone(machine, now, isLeaseHolderGone) })
 	if stale.isEmpty() {
-		r.addCheck("leftovers", LevelOK, fmt.Sprintf("none; %d containers of live runs", len(all.containers)), "")
+		r.addCheck("leftovers", LevelOK,
+			fmt.Sprintf("none; %d containers of live runs and kept clusters", len(others.containers)), "")
 		return
 	}
 

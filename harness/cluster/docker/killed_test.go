@@ -106,7 +106,7 @@ func TestCleanRemovesCommandsKilledAtRandomTimes(t *testing.T) {
 		// The engine may still be creating an object that the first clean does not see.
 		eventually(t, fmt.Sprintf("run %d, killed %s after it said %q, leaves nothing", i, moment, words),
 			func() (bool, string) {
-				output, err := ran(root, cartwheel, "clean").CombinedOutput()
+				output, err := ran(root, cartwheel, "clean", "--except-kept").CombinedOutput()
 				if err != nil {
 					t.Fatalf("clean: %v\n%s", err, output)
 				}

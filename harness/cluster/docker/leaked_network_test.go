@@ -6,11 +6,13 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
+	"github.com/google/go-cmp/cmp"
 )
 
 // engineWithNetworks returns a client of a fake engine that has only networks, each from another
@@ -28,6 +30,8 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 		mu.Lock()
 		defer mu.Unlock()
 		switch name := path.Base(r.URL.Path); {
+		case strings.Contains(r.URL.Path, "/images/"):
+			t.Errorf("got the request %s, want none for images", r.URL.Path)
 		case r.Method == http.MethodDelete && name == "ordinary":
 			ids = slices.DeleteFunc(ids, func(id string) bool { return id == name })
 		case r.Method == http.MethodDelete:
@@ -54,13 +58,18 @@ func TestLeakedNetworkDoesNotFailItsRun(t *testing.T) {
 func TestCleanCountsALeakedNetworkAndRemovesTheRest(t *testing.T) {
 	t.Parallel()
 	cli := engineWithNetworks(t, "leaked", "ordinary")
-	var total Cleaned
-	for range 2 {
-		done, err := clean(t.Context(), cli, All)
-		total = total.Plus(done)
-		if want := (Cleaned{Runs: 1, Networks: 1, Leaked: 1}); err != nil || total != want {
-			t.Errorf("got %+v, %v; want %+v", total, err, want)
+	for _, want := range []Cleaned{{Runs: 1, Networks: 1, Leaked: 1}, {Leaked: 1}} {
+		if got, err := clean(t.Context(), cli, Scope{All: true}); err != nil || !cmp.Equal(got, want) {
+			t.Errorf("got %+v, %v; want %+v", got, err, want)
 		}
+	}
+}
+
+func TestCleanOfOneRunListsTheOthersAndLeavesTheirImages(t *testing.T) {
+	t.Parallel()
+	got, err := clean(t.Context(), engineWithNetworks(t, "used", "ordinary"), Scope{Run: "ordinary", Images: true})
+	if err != nil || got.Networks != 1 || len(got.Spared) != 1 || !strings.HasPrefix(got.Spared[0], "used,") {
+		t.Errorf("got %+v, %v; want one network removed, and the run used spared", got, err)
 	}
 }
 
@@ -68,7 +77,7 @@ func TestPreviewCleanListsAndRemovesNothing(t *testing.T) {
 	t.Parallel()
 	cli, want := engineWithNetworks(t, "ordinary"), []string{"network ordinary"}
 	for range 2 {
-		if got, err := previewClean(t.Context(), cli, All); err != nil || !slices.Equal(got, want) {
+		if got, err := previewClean(t.Context(), cli, Scope{All: true}); err != nil || !slices.Equal(got, want) {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}

@@ -101,26 +101,29 @@ func sameFile(f *os.File, path string) bool {
 	return err == nil && os.SameFile(a, b)
 }
 
-// isLeaseHolderGone reports whether the process that held the lease at path is gone: the file is
-// missing or unlocked. It changes nothing. It returns an error if it cannot tell, as with another
-// user's file.
-func isLeaseHolderGone(path string) (bool, error) {
+// A leaseState is what a lock file shows about its holder.
+type leaseState int
+
+const (
+	leaseUnknown   leaseState = iota // the file is missing, or belongs to another user
+	leaseHeld                        // the holder lives
+	leaseAbandoned                   // the holder has exited without releasing it
+)
+
+// inspectLease returns the state of the lease at path. It changes nothing.
+func inspectLease(path string) leaseState {
 	f, err := os.Open(path)
-	if errors.Is(err, os.ErrNotExist) {
-		return true, nil
-	}
 	if err != nil {
-		return false, fmt.Errorf("lease: %w", err)
+		return leaseUnknown
 	}
 	defer func() { _ = f.Close() }()
 
 	// A shared lock does not block concurrent checks.
-	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return false, nil
+	switch err := syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); {
+	case err == nil:
+		return leaseAbandoned
+	case errors.Is(err, syscall.EWOULDBLOCK):
+		return leaseHeld
 	}
-	if err != nil {
-		return false, fmt.Errorf("lease %s: %w", path, err)
-	}
-	return true, nil
+	return leaseUnknown
 }

@@ -19,6 +19,8 @@ type Options struct {
 	Run   string // the run's name, unique among live runs; required
 	Nodes int    // default 5, at most 64
 	Image string // the store's image, see [StoreImage]; required
+	// Keep marks the cluster as one that the user wants to outlive this process, see [Scope].
+	Keep bool
 	// Clusters with the same Network get the same addresses, if those are free. Default: Run.
 	Network string
 	// Upgrade is the image to which [Cluster.Upgrade] moves a node. Default: there is none.

@@ -73,7 +73,7 @@ func TestNoEngineSaysHowToGetOne(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	_, cleaned := Clean(t.Context(), All)
+	_, cleaned := Clean(t.Context(), Scope{})
 	_, image := HostImage(t.Context(), "", nil)
 	_, has := HasHostImage(t.Context(), "")
 	reach := Reachable(t.Context())
@@ -123,7 +123,7 @@ func TestSubnetsAvoidThoseInUse(t *testing.T) {
 
 // A manually started cluster inherits labels from our images, but must not count as a leftover.
 func TestRunFilterMatchesOnlyObjectsOfRuns(t *testing.T) {
-	run := ownerProcess{}.labels("r1")
+	run := map[string]string{labelOurs: "true", labelRun: "r1"}
 	byHand := map[string]string{labelOurs: "true", labelImageKind: "store"}
 	for _, c := range []struct {
 		run    string
@@ -142,44 +142,6 @@ func TestRunFilterMatchesOnlyObjectsOfRuns(t *testing.T) {
 	}
 }
 
-func TestOwnerIsStale(t *testing.T) {
-	now := time.Unix(1_000_000, 0)
-	gone := func(path string) (bool, error) {
-		switch path {
-		case "live":
-			return false, nil
-		case "dead":
-			return true, nil
-		}
-		return false, errors.New("cannot tell")
-	}
-
-	for _, test := range []struct {
-		name, machine, lease string
-		age                  time.Duration
-		want                 bool
-	}{
-		{name: "live", machine: "here", lease: "live", age: time.Minute, want: false},
-		{name: "live for long", machine: "here", lease: "live", age: 100 * time.Hour, want: false},
-		{name: "dead", machine: "here", lease: "dead", age: time.Second, want: true},
-		{name: "elsewhere, young", machine: "there", lease: "dead", age: time.Hour, want: false},
-		{name: "elsewhere, old", machine: "there", lease: "live", age: 7 * time.Hour, want: true},
-		{name: "cannot tell, young", machine: "here", lease: "odd", age: time.Hour, want: false},
-		{name: "cannot tell, old", machine: "here", lease: "odd", age: 7 * time.Hour, want: true},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			labels := ownerProcess{machine: test.machine, lease: test.lease, since: now.Add(-test.age)}.labels("r")
-			if got := ownerOf(labels).isGone("here", now, gone); got != test.want {
-				t.Errorf("got %v, want %v", got, test.want)
-			}
-		})
-	}
-
-	if !ownerOf(nil).isGone("here", now.Add(abandonedAfter), gone) {
-		t.Error("objects without an owner must be stale")
-	}
-}
-
 func TestLease(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	a, err := acquireLease("x")
@@ -189,8 +151,8 @@ func TestLease(t *testing.T) {
 	if _, err := acquireLease("x"); !errors.Is(err, errLeaseHeld) {
 		t.Errorf("held lease: got %v, want %v", err, errLeaseHeld)
 	}
-	if gone, err := isLeaseHolderGone(a.path); gone || err != nil {
-		t.Errorf("holder is gone: got %v, %v; want it alive", gone, err)
+	if got := inspectLease(a.path); got != leaseHeld {
+		t.Errorf("got the state %v, want held", got)
 	}
 
 	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
@@ -203,8 +165,8 @@ func TestLease(t *testing.T) {
 	path := a.path
 	a.release()
 	a.release()
-	if gone, err := isLeaseHolderGone(path); !gone || err != nil {
-		t.Errorf("holder is gone: got %v, %v; want gone", gone, err)
+	if got := inspectLease(path); got != leaseUnknown {
+		t.Errorf("after the release: got the state %v, want unknown", got)
 	}
 
 	b, err := awaitLease(t.Context(), "x")
@@ -250,8 +212,8 @@ func TestKillReleasesALease(t *testing.T) {
 	}
 
 	path := filepath.Join(leaseDir(), "x.lock")
-	if gone, err := isLeaseHolderGone(path); gone || err != nil {
-		t.Errorf("before the kill: holder is gone: got %v, %v; want it alive", gone, err)
+	if got := inspectLease(path); got != leaseHeld {
+		t.Errorf("before the kill: got the state %v, want held", got)
 	}
 	if err := child.Process.Kill(); err != nil {
 		t.Fatal(err)
@@ -261,8 +223,8 @@ func TestKillReleasesALease(t *testing.T) {
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("the killed process tidied up, so this test shows nothing: %v", err)
 	}
-	if gone, err := isLeaseHolderGone(path); !gone || err != nil {
-		t.Errorf("after the kill: holder is gone: got %v, %v; want gone", gone, err)
+	if got := inspectLease(path); got != leaseAbandoned {
+		t.Errorf("after the kill: got the state %v, want abandoned", got)
 	}
 
 	removeStaleLease(path)

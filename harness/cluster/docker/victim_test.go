@@ -119,7 +119,7 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 
 	child := startKillableRun(t, run)
 	child.awaitOutput(t, "victim is ready")
-	if _, err := Clean(t.Context(), Stale); err != nil {
+	if _, err := Clean(t.Context(), Scope{}); err != nil {
 		t.Fatal(err)
 	}
 	if left := leftoversOf(t, run); len(left.containers) != 4 || len(left.networks) != 1 || len(left.volumes) != 2 {
@@ -127,7 +127,7 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 			"a live run was cleaned away", left)
 	}
 	child.kill(t)
-	done, err := Clean(t.Context(), Stale)
+	done, err := Clean(t.Context(), Scope{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,7 +204,7 @@ func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 
 		// The engine may still be creating an object that the first clean does not see.
 		eventually(t, fmt.Sprintf("run %d, killed after %s, leaves nothing", i, moment), func() (bool, string) {
-			if _, err := Clean(t.Context(), Stale); err != nil {
+			if _, err := Clean(t.Context(), Scope{}); err != nil {
 				t.Fatal(err)
 			}
 			left := leftoversOf(t, run)

@@ -42,7 +42,7 @@ func (c *baseCluster) createClientPod(ctx context.Context, name string) error {
 	}
 	if !docker.IsOrphaned(other.Annotations) {
 		return fmt.Errorf("the run %s is attached already: wait until it ends, "+
-			"or end it and run 'cartwheel clean --k8s'", run.Name)
+			"or end it and run 'cartwheel clean --k8s', with --all if it ran elsewhere", run.Name)
 	}
 	if err := o.Client.Remove(ctx, run); err != nil {
 		return err

@@ -14,7 +14,8 @@ import (
 
 // cleanFlags are the flags of the command clean.
 type cleanFlags struct {
-	all, images, kubernetes, dryRun bool
+	all, exceptKept, images, kubernetes, dryRun bool
+	run                                         string
 }
 
 func (a *app) cleanCommand() *cobra.Command {
@@ -22,20 +23,26 @@ func (a *app) cleanCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "clean",
 		Short: "Remove containers and networks that killed runs left behind",
-		Long: `Removes the containers, networks and volumes of runs whose process has ended. Runs that are still
-going keep theirs, unless --all is set. Your own containers that were tested with --attach stay:
-they are resumed or started again, and all faults are removed.
+		Long: `Removes the containers, networks and volumes of runs whose process has ended, including clusters
+that were kept with --keep. Runs that may still be going keep theirs and are listed; --run and --all
+remove those too. Your own containers that were tested with --attach stay: they are resumed or
+started again, and all faults are removed.
 
 If a run on Kubernetes was killed on this machine, it also cleans the current context.`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if f.kubernetes {
+			switch {
+			case c.Flags().Changed("run") && (f.run == "" || f.all || f.exceptKept || f.kubernetes):
+				return fmt.Errorf("%w: --run needs a name, and excludes --all, --except-kept and --k8s", errUsage)
+			case f.all && f.exceptKept:
+				return fmt.Errorf("%w: --all and --except-kept cannot be combined", errUsage)
+			case f.kubernetes:
 				return a.cleanKubernetes(c.Context(), f)
 			}
 
 			killed, _ := kube.HasAbandonedRuns()
 			err := a.cleanDocker(c.Context(), f)
-			if killed {
+			if killed && f.run == "" {
 				err = errors.Join(err, a.cleanKubernetes(c.Context(), cleanFlags{dryRun: f.dryRun}))
 			}
 			return err
@@ -43,6 +50,8 @@ If a run on Kubernetes was killed on this machine, it also cleans the current co
 	}
 
 	c.Flags().BoolVar(&f.all, "all", false, "also remove those of runs that are still going")
+	c.Flags().StringVar(&f.run, "run", "", "remove only the run with this `name`, even if it is still going")
+	c.Flags().BoolVar(&f.exceptKept, "except-kept", false, "leave the clusters that were kept with --keep")
 	c.Flags().BoolVar(&f.images, "images", false, "also remove unused images; the next run builds them again")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "list what would be removed, and change nothing")
 	c.Flags().BoolVar(&f.kubernetes, "k8s", false, "clean the current Kubernetes context instead of the Docker Engine")
@@ -51,29 +60,18 @@ If a run on Kubernetes was killed on this machine, it also cleans the current co
 }
 
 func (a *app) cleanDocker(ctx context.Context, f cleanFlags) error {
-	scopes := []docker.Scope{docker.Stale}
-	if f.all {
-		scopes = append(scopes, docker.All)
-	}
-	if f.images {
-		scopes = append(scopes, docker.Images)
-	}
-
+	scope := docker.Scope{Kept: !f.exceptKept, All: f.all, Run: f.run, Images: f.images}
 	if f.dryRun {
-		objects, err := docker.PreviewClean(ctx, scopes...)
+		objects, err := docker.PreviewClean(ctx, scope)
 		if err == nil {
 			a.printRemovable("the Docker Engine", objects)
 		}
 		return err
 	}
 
-	var done docker.Cleaned
-	for _, scope := range scopes {
-		d, err := docker.Clean(ctx, scope)
-		if err != nil {
-			return err
-		}
-		done = done.Plus(d)
+	done, err := docker.Clean(ctx, scope)
+	if err != nil {
+		return err
 	}
 
 	a.print("removed what %s left: %s, %s, %s, %s",
@@ -86,6 +84,7 @@ func (a *app) cleanDocker(ctx context.Context, f cleanFlags) error {
 		a.print("repaired %s that runs were attached to: running, without faults",
 			story.Count(done.Released, "node", "nodes"))
 	}
+	a.printSparedRuns(done.Spared, f.images)
 
 	if done.Leaked > 0 {
 		return fmt.Errorf("the Docker Engine refuses to remove %s: restart Docker and "+
@@ -93,6 +92,21 @@ func (a *app) cleanDocker(ctx context.Context, f cleanFlags) error {
 			story.Count(done.Leaked, "empty network", "empty networks"))
 	}
 	return nil
+}
+
+func (a *app) printSparedRuns(runs []string, wantsImages bool) {
+	if len(runs) == 0 {
+		return
+	}
+
+	a.print("left %s that may still be going; 'cartwheel clean --run NAME' removes one:",
+		story.Count(len(runs), "run", "runs"))
+	for _, run := range runs {
+		a.print("  %s", run)
+	}
+	if wantsImages {
+		a.print("left all images, because a run may still need them")
+	}
 }
 
 func (a *app) cleanKubernetes(ctx context.Context, f cleanFlags) error {

@@ -351,7 +351,7 @@ var Table = []Option{
 	},
 	{
 		Name: "keep", Group: ResultsGroup,
-		Usage: "leave the cluster running at the end; the next run on this engine removes it",
+		Usage: "leave the cluster running at the end, until 'cartwheel clean' removes it",
 	},
 
 	// Further settings of the reference store need no row, because --set reaches them.

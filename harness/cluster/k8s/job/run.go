@@ -51,6 +51,9 @@ func Run(ctx context.Context, c *kube.Client, o Options) error {
 	switch err := c.Create(context.WithoutCancel(ctx), kube.Jobs, o.manifest(run), nil); {
 	case apierrors.IsAlreadyExists(err):
 		o.Printf("  taking over job/%s in the namespace %s", o.Name, c.Namespace)
+		if err := c.Patch(ctx, kube.Jobs, o.Name, kube.Object{"metadata": run.Meta("")}); err != nil {
+			o.Printf("  the Job still names its first owner, so 'cartwheel clean' may remove it: %v", err)
+		}
 	case err != nil:
 		return err
 	default:

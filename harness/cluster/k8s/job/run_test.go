@@ -85,6 +85,10 @@ func TestJobIsCollectedAndRemoved(t *testing.T) {
 	}{
 		{nil, nil, "pod dead: OOMKilled", "good hunt"},
 		{map[string]int{"POST jobs": http.StatusConflict}, nil, "taking over", "good hunt"},
+		{
+			map[string]int{"POST jobs": http.StatusConflict, "PATCH hunt": http.StatusForbidden},
+			nil, "still names its first owner", "good hunt",
+		},
 		{map[string]int{"GET pods": http.StatusBadGateway}, nil, "trying again", "good hunt"},
 		{map[string]int{"POST jobs": http.StatusForbidden}, nil, "error: create jobs", ""},
 		{map[string]int{"GET log": http.StatusForbidden}, nil, "error: log of lost", "hunt"},

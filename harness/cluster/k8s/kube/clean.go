@@ -103,9 +103,23 @@ func (c *Client) listRemovable(
 	if apierrors.IsForbidden(err) && r != Pods {
 		return nil, nil // a role has only the resources that its runs create
 	}
+	if err != nil || live {
+		return found, err
+	}
+
+	// The pods of a Job that was taken over still name its first owner.
+	var jobs []metav1.PartialObjectMetadata
+	if r == Pods {
+		if err := c.List(ctx, Jobs, selector, &jobs); err != nil && !apierrors.IsForbidden(err) {
+			return nil, err
+		}
+	}
+
 	return slices.DeleteFunc(found, func(o metav1.PartialObjectMetadata) bool {
-		return !live && !docker.IsOrphaned(o.Annotations)
-	}), err
+		return !docker.IsOrphaned(o.Annotations) || slices.ContainsFunc(jobs, func(j metav1.PartialObjectMetadata) bool {
+			return j.Labels[LabelRun] == o.Labels[LabelRun] && !docker.IsOrphaned(j.Annotations)
+		})
+	}), nil
 }
 
 // deleteUntilGone deletes until it finds nothing, because a controller may still create a pod.

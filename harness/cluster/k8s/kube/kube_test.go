@@ -62,8 +62,11 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer end()
-		if name == "ended" {
+		if name == "ended" { // a killed process leaves its file unlocked
 			end()
+			if err := os.WriteFile(run.Owner["cartwheel.lease"], nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
 		}
 		meta := run.Meta(name)
 		meta.Namespace, meta.UID = "shop", types.UID(name)
@@ -76,6 +79,20 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if err := json.NewEncoder(w).Encode(map[string]any{"items": slices.Collect(maps.Values(jobs))}); err != nil {
+			t.Error(err)
+		}
+	})
+
+	takenOver := metav1.PartialObjectMetadata{ObjectMeta: jobs["going"].ObjectMeta}
+	takenOver.Annotations = jobs["ended"].Annotations
+	api.HandleFunc("GET /api/v1/pods", func(w http.ResponseWriter, _ *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		var pods []metav1.PartialObjectMetadata
+		if _, exists := jobs["going"]; exists {
+			pods = append(pods, takenOver)
+		}
+		if err := json.NewEncoder(w).Encode(map[string]any{"items": pods}); err != nil {
 			t.Error(err)
 		}
 	})
