@@ -13,21 +13,34 @@ import (
 
 // MemoryLimit returns the most bytes that this process can hold, including those that it holds now.
 // That is the least of the machine's available memory, what other processes leave of the
-// container's limit, and "ulimit -d".
+// container's limit, "ulimit -d" and "ulimit -v".
 func MemoryLimit() int64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)
-	held := int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
-	limit := memoryLimitIn(os.DirFS("/"), held)
+	mapped, released := int64(samples[0].Value.Uint64()), int64(samples[1].Value.Uint64())
+	limit := memoryLimitIn(os.DirFS("/"), mapped-released)
 
-	var data syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
-		// This limit also covers static data and the runtime's own mappings.
-		kibibytes, _ := readLabeledNumber(os.DirFS("/"), "proc/self/status", "VmData:")
-		overhead := max(0, kibibytes<<10-int64(samples[0].Value.Uint64()))
-		limit = int64(min(uint64(limit), data.Cur-min(uint64(overhead), data.Cur/2)))
+	for resource, label := range map[int]string{syscall.RLIMIT_DATA: "VmData:", syscall.RLIMIT_AS: "VmSize:"} {
+		var rlimit syscall.Rlimit
+		if syscall.Getrlimit(resource, &rlimit) != nil || rlimit.Cur >= uint64(Unlimited) {
+			continue
+		}
+
+		kibibytes, _ := readLabeledNumber(os.DirFS("/"), "proc/self/status", label)
+		limit = min(limit, usableMappings(int64(rlimit.Cur), kibibytes<<10, mapped))
 	}
 	return limit
+}
+
+// heapArenaBytes is the unit in which Go reserves address space for its heap.
+const heapArenaBytes = 64 << 20
+
+// usableMappings returns how many bytes the runtime can hold under a limit on mappings. Such a limit
+// also counts static data, and "ulimit -v" the gigabyte that the runtime reserves when it starts.
+// The margin is for the last arena, and for free pages, which stay mapped.
+func usableMappings(limitBytes, countedBytes, runtimeBytes int64) int64 {
+	left := limitBytes - max(0, countedBytes-runtimeBytes)
+	return max(left-heapArenaBytes, left/4)
 }
 
 // memoryLimitIn reads the files that proc_meminfo(5) and cgroups(7) describe.

@@ -1,6 +1,8 @@
 package resource
 
 import (
+	"os"
+	"syscall"
 	"testing"
 	"testing/fstest"
 )
@@ -23,6 +25,29 @@ func TestMemoryLimitIsTheLeastOfMachineAndCgroups(t *testing.T) {
 		}
 		if got := memoryLimitIn(root, 7); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestMemoryLimitObeysLimitsOnMappings(t *testing.T) {
+	const roomBytes = 512 << 20
+	for resource, label := range map[int]string{syscall.RLIMIT_DATA: "VmData:", syscall.RLIMIT_AS: "VmSize:"} {
+		var before syscall.Rlimit
+		if err := syscall.Getrlimit(resource, &before); err != nil {
+			t.Fatal(err)
+		}
+		kibibytes, _ := readLabeledNumber(os.DirFS("/"), "proc/self/status", label)
+		lower := syscall.Rlimit{Cur: min(before.Cur, uint64(kibibytes<<10+roomBytes)), Max: before.Max}
+		if err := syscall.Setrlimit(resource, &lower); err != nil {
+			t.Fatal(err)
+		}
+
+		got := MemoryLimit()
+		if err := syscall.Setrlimit(resource, &before); err != nil {
+			t.Fatal(err)
+		}
+		if got <= 0 || got > roomBytes {
+			t.Errorf("%s got %d bytes, want at most the %d that are left", label, got, roomBytes)
 		}
 	}
 }

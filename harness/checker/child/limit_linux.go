@@ -8,7 +8,7 @@ import (
 )
 
 // limitAddressSpace caps the address space of this process at its current size plus more bytes. The
-// limit is relative because the Go runtime reserves much that it never uses.
+// limit is relative because the Go runtime reserves much that it never uses. A lower limit stays.
 func limitAddressSpace(more int64) error {
 	data, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
@@ -18,6 +18,11 @@ func limitAddressSpace(more int64) error {
 	if _, err := fmt.Fscan(bytes.NewReader(data), &pages); err != nil {
 		return fmt.Errorf("/proc/self/statm: %w", err)
 	}
-	most := pages*uint64(os.Getpagesize()) + uint64(more)
+
+	var inherited syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_AS, &inherited); err != nil {
+		return err
+	}
+	most := min(inherited.Cur, pages*uint64(os.Getpagesize())+uint64(more))
 	return syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: most, Max: most})
 }

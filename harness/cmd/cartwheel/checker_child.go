@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness/checker/child"
 	"cartwheel/harness/checker/register"
+	"cartwheel/internal/resource"
 )
 
 // linearizeCommandName is the hidden command that this program runs in a child process.
@@ -27,9 +28,9 @@ func (a *app) linearizeChildCommand() *cobra.Command {
 }
 
 // searchLimits limits the memory of a search, in bytes, and runs long searches in child processes
-// of this program.
+// of this program. Two searches run at a time, and each gets at most a quarter of the memory.
 func searchLimits(memory int64) register.Limits {
-	limits := register.Limits{Memory: memory}
+	limits := register.Limits{Memory: min(memory, resource.MemoryLimit()/4)}
 	if program, err := os.Executable(); err == nil {
 		limits.Searcher = child.Process{Command: []string{program, linearizeCommandName}}.Search
 	}

@@ -22,16 +22,24 @@ var (
 		"split it by key, or run 'cartwheel check' on a machine with more memory", batch.ErrTooLarge)
 )
 
+// readingBytes is the memory that the program and its buffers need while it reads a history.
+const readingBytes = 64 << 20
+
+// availableMemory returns the bytes that the history and its check may take.
 func (o Options) availableMemory() int64 {
-	return min(batch.Options{MemoryBytes: o.memoryBytes}.MemoryLimit(), resource.Unlimited/2)
+	if o.memoryBytes != 0 {
+		return o.memoryBytes
+	}
+	limit := resource.MemoryLimit()
+	return max(limit-readingBytes, limit/4)
 }
 
 // batchOptions says when a history goes to a temporary file, and how much of it may be loaded.
 func (c *Checker) batchOptions(dir string) batch.Options {
 	available := c.availableMemory()
 	o := batch.Options{Dir: dir, SpillBytes: cmp.Or(c.spillBytes, 8<<20), MemoryBytes: available}
-	if ednShape(c.model) == edn.SingleKeys { // such checks need about two thirds of the estimate
-		o.MemoryBytes = available / 2 * 3
+	if ednShape(c.model) != edn.SingleKeys { // with their graphs, transactions need 1.6 times the estimate
+		o.MemoryBytes = available / 5 * 3
 	}
 	return o
 }
