@@ -162,6 +162,8 @@ func troubleKind(ctx context.Context, err error, h *batch.History) harness.Doubt
 	switch {
 	case errors.Is(err, ErrNotCleanedUp):
 		return doubt.NotCleanedUp
+	case errors.Is(err, errContainerRemoved):
+		return doubt.ContainerRemoved
 	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 		return doubt.Unfinished
 	case errors.Is(err, script.ErrMistake):

@@ -89,7 +89,8 @@ func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.P
 		return // the store has never served, and the run's error says why
 	}
 
-	for _, op := range lines {
+	// This follows the exits, so that it has every removal that has caused one of them.
+	for _, op := range append(lines, r.removalLines(m.FindRemovals(ctx))...) {
 		op.Phase = phase
 		r.appendNemesisLine(op)
 	}

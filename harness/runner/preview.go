@@ -86,7 +86,12 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 
 	var certain []harness.Anomaly
 	kinds := slices.Collect(maps.Keys(state.announcedKinds))
-	for _, f := range findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
+	violations := findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines))
+	if len(violations) > 0 && r.checkNothingRemoved(ctx) != nil {
+		violations = nil // the last check decides which of them came before the removal
+	}
+
+	for _, f := range violations {
 		if f.Checker == "availability" && isInjecting(h.Outline()) {
 			continue
 		}
@@ -176,7 +181,7 @@ func (r *loadPhase) announceFirstCrashes(ctx context.Context, exits monitor.Snap
 		return true
 	}
 	found := unexplainedCrashes(ctx, exits, h)
-	if len(found.Anomalies) > 0 && !r.crashed.Swap(true) {
+	if len(found.Anomalies) > 0 && r.checkNothingRemoved(ctx) == nil && !r.crashed.Swap(true) {
 		for i, a := range found.Anomalies {
 			r.announceViolation(a)
 			found.Anomalies[i].Ops = nil // the history does not have these lines yet

@@ -193,6 +193,7 @@ type runState struct {
 	startingWorkers sync.Map // by *worker: since when it has been starting a program
 	copyReaders     sync.Map // by node: its *localCopyReader
 
+	hasRecordedRemoval atomic.Bool                     // the history says that a container was removed
 	clusterStarted     atomic.Bool                     // the cluster's Start has returned
 	callerWillConclude bool                            // see [recordRun]
 	monitor            atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
@@ -297,14 +298,26 @@ func (r *runState) runPhases(ctx context.Context) (err error) {
 	r.warnOfShortage(ctx)
 	startErr := startPhase{r}.startCluster(ctx)
 	r.clusterStarted.Store(true)
-	defer func() { err = errors.Join(r.saveLogsAndStop(ctx, startErr == nil), err) }()
+	defer func() {
+		stopErr := r.saveLogsAndStop(ctx, startErr == nil)
+		if r.hasRecordedRemoval.Load() {
+			err = nil // the verdict names the cause
+		}
+		err = errors.Join(stopErr, err)
+	}()
 
 	if startErr != nil {
 		return fmt.Errorf("start cluster: %w", startErr)
 	}
 	if err := (startPhase{r}).prepareCluster(ctx); err != nil {
-		return err
+		return cmp.Or(r.checkNothingRemoved(ctx), err)
 	}
+	return r.runLoadAndFinalPhase(ctx)
+}
+
+func (r *runState) runLoadAndFinalPhase(ctx context.Context) error {
+	ctx, stopWatching := r.cancelOnRemoval(ctx)
+	defer stopWatching()
 
 	r.watchEvictions(ctx)
 	load, err := runLoadPhase(ctx, r)

@@ -3,6 +3,7 @@ package verdict
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/label"
@@ -14,6 +15,7 @@ import (
 type Announced struct {
 	mu       sync.Mutex
 	findings []harness.Finding // the first of each checker
+	times    []time.Time       // when each was added
 }
 
 // Add keeps some anomalies of an invalid finding, if they are the checker's first.
@@ -34,7 +36,15 @@ func (s *Announced) Add(f harness.Finding, certain []harness.Anomaly) {
 	}
 
 	f.Anomalies, f.Counts = certain, counts
-	s.findings = append(s.findings, f)
+	s.findings, s.times = append(s.findings, f), append(s.times, time.Now())
+}
+
+// WithdrawSince forgets the findings that were added at or after a time.
+func (s *Announced) WithdrawSince(t time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	earlier, _ := slices.BinarySearchFunc(s.times, t, time.Time.Compare)
+	s.findings, s.times = s.findings[:earlier], s.times[:earlier]
 }
 
 // All may be called on nil.

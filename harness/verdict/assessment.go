@@ -52,6 +52,9 @@ func Assess(
 		w.Checkers = withRedundancyChecker(script.WithChecker(w.Checkers, a.outline), p)
 	}
 
+	removals := crash.Removals(a.outline)
+	a.doubts.Add(doubt.ContainerRemoved, describeRemovals(removals)...)
+
 	if malformedErr != nil { // checkers would report nonsense
 		a.doubts.Add(doubt.MalformedHistory, fmt.Sprintf("the history is malformed: %v", malformedErr))
 	} else {
@@ -61,6 +64,7 @@ func Assess(
 			excuseIdleCheckers(a.Findings)
 			excuseExcessDiskLoss(a.Findings, outcome, p)
 		}
+		excuseEffectsOfRemovals(a.Findings, removals, h)
 		excuseLossOfAllCopies(a.Result)
 		excuseEffectsOfFailedFaults(a.Result, h)
 		markDuplicates(a.Findings)
@@ -82,8 +86,10 @@ func Assess(
 		a.validRemarks = shortFaultRemarks(a.Result)
 	}
 	preliminary := a.Decide()
-	if a.refusedWrites = refusedWriteReasons(preliminary, h); len(a.questions) == 0 {
-		a.unconnected = unconnectedReasons(preliminary, h)
+	if len(removals) == 0 { // or else the cause is known
+		if a.refusedWrites = refusedWriteReasons(preliminary, h); len(a.questions) == 0 {
+			a.unconnected = unconnectedReasons(preliminary, h)
+		}
 	}
 
 	if err := h.Err(); err != nil { // checkers may have seen only a part of the history

@@ -95,8 +95,47 @@ func excuseEffectsOfFailedFaults(res harness.Result, h *batch.History) {
 				return mayBeAffected && spans[line].To >= r.Evidence.FailedAt
 			}
 			excuse(&res.Findings[i], doubt.FaultNotVerified, why, func(a harness.Anomaly) bool {
-				return len(a.Ops) == 0 || !isProvedByItsOps(f, a) || slices.ContainsFunc(a.Ops, follows)
+				return mayDependOn(f, a, follows)
 			})
 		}
 	}
+}
+
+// mayDependOn reports whether the proof of an anomaly may need a history line that matches.
+func mayDependOn(f harness.Finding, a harness.Anomaly, match func(line int) bool) bool {
+	return len(a.Ops) == 0 || !isProvedByItsOps(f, a) || slices.ContainsFunc(a.Ops, match)
+}
+
+// excuseEffectsOfRemovals excuses what may follow from the first removal of a container. The checker
+// of crashes does that itself, because one of its anomalies may have crashes from before and after.
+func excuseEffectsOfRemovals(findings []harness.Finding, removals []crash.Incident, h *batch.History) {
+	if len(removals) == 0 {
+		return
+	}
+
+	spans := operationSpans(h.Excerpt(findings...))
+	follows := func(line int) bool { return spans[line].To >= removals[0].At }
+	for i, f := range findings {
+		if findings[i].Presumed = nil; f.Checker != crash.Name {
+			excuse(&findings[i], doubt.ContainerRemoved, "a container was removed", func(a harness.Anomaly) bool {
+				return mayDependOn(f, a, follows)
+			})
+		}
+	}
+}
+
+// describeRemovals returns one sentence for all removals, or none.
+func describeRemovals(removals []crash.Incident) []string {
+	var names []string
+	for _, in := range removals {
+		names = append(names, in.Message)
+	}
+
+	switch len(names) {
+	case 0:
+		return nil
+	case 1:
+		return []string{"the container " + names[0] + " was removed from outside the run"}
+	}
+	return []string{"containers were removed from outside the run: " + JoinFirstNames(names)}
 }

@@ -44,6 +44,32 @@ func TestFailedFaultExcusesOnlyWhatItMayHaveCaused(t *testing.T) {
 	}
 }
 
+func TestRemovalExcusesWhatWasNotProvedBeforeIt(t *testing.T) {
+	const before, after = 1, 3 // lines
+	h := batch.Of(checkertest.History(t, `0 get x at=1s node=n1 ok
+		0 get x at=6s node=n2 ok`))
+
+	for name, c := range map[string]struct {
+		found harness.Finding
+		want  harness.Verdict
+	}{
+		"an earlier stale read": {invalidFinding("recency", "stale-read", before), harness.Invalid},
+		"a later stale read":    {invalidFinding("recency", "stale-read", before, after), harness.Unknown},
+		"a lost write":          {invalidFinding("lasting", "lost-write", before), harness.Unknown},
+		"an outage":             {invalidFinding("availability", "unavailable"), harness.Unknown},
+		"a presumed loss": {
+			harness.Finding{Verdict: harness.Unknown, Presumed: new(invalidFinding("lasting", "lost-write", after))},
+			harness.Unknown,
+		},
+	} {
+		res := harness.Result{Findings: []harness.Finding{c.found}}
+		excuseEffectsOfRemovals(res.Findings, []crash.Incident{{Type: crash.Removal, At: 5 * time.Second}}, h)
+		if got := Presume(res).Findings[0].Verdict; got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
 func TestLossOfAllCopiesExcusesLostWrites(t *testing.T) {
 	for name, c := range map[string]struct {
 		killed []harness.NodeID

@@ -59,7 +59,11 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("%v", err)
 	}
 
-	t := incidentContext{timeline.Attempts(h), incidents, nodestate.FromHistory(h)}
+	t := incidentContext{timeline.Attempts(h), incidents, nodestate.FromHistory(h), forever}
+	if i := slices.IndexFunc(incidents, func(in Incident) bool { return in.Type == Removal }); i >= 0 {
+		t.firstRemoval = incidents[i].At
+	}
+
 	var violations, warnings []crashEvent
 	explained := 0
 	for _, e := range t.crashEvents() {

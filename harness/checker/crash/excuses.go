@@ -48,9 +48,10 @@ type exemption struct {
 
 // An incidentContext holds the parts of a history that may explain an incident.
 type incidentContext struct {
-	faults    []timeline.Window
-	incidents []Incident
-	nodes     nodestate.States
+	faults       []timeline.Window
+	incidents    []Incident
+	nodes        nodestate.States
+	firstRemoval time.Duration // of a container; forever if there was none
 }
 
 // hasIncidentOnNode reports whether the node of the given incident has another incident that is of
@@ -63,8 +64,12 @@ func (t incidentContext) hasIncidentOnNode(incident Incident, typ Type, match fu
 
 // findExemption returns why an incident is no violation, or the zero value if there is no reason.
 // The usual reason is a fault that is meant to end the process, or under which a correct store may
-// exit. An exit that the store has announced and a deleted pod are excuses too.
+// exit. An exit that the store has announced, a deleted pod and a removed container are excuses too.
 func (t incidentContext) findExemption(in Incident) (found exemption) {
+	if t.firstRemoval <= in.At {
+		return exemption{"after a container was removed from outside the run", true}
+	}
+
 	// Only a fault that was stopping the process excuses a sanitizer's report or an OOM kill.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.isCrash()

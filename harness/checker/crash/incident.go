@@ -45,6 +45,9 @@ const (
 	ChildExit Type = "child-exit"
 	// ChildrenWatched means that each ChildExit is seen from now until the first process exits.
 	ChildrenWatched Type = "children-watched"
+	// Removal means that a container was removed from outside the run. Message is its name. Nothing
+	// that follows is a violation, on any node.
+	Removal Type = "removal"
 )
 
 // Incidents in logs.
@@ -94,19 +97,24 @@ type Incident struct {
 }
 
 // HistoryLines returns the history lines for a node, without indices and times.
-func HistoryLines(n harness.NodeID, w NodeObservation, incidents []Incident) (lines []harness.Op) {
-	add := func(f string, result any) {
-		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
-		done := op
-		done.Kind = harness.OK
-		done.Result, _ = json.Marshal(result) // cannot fail: the result is plain data
-		lines = append(lines, op, done)
-	}
+func HistoryLines(n harness.NodeID, w NodeObservation, incidents []Incident) []harness.Op {
+	return append(IncidentLines(n, incidents...), resultLines(n, WatchOp, w)...)
+}
+
+// IncidentLines is like [HistoryLines] for incidents alone.
+func IncidentLines(n harness.NodeID, incidents ...Incident) (lines []harness.Op) {
 	for _, in := range incidents {
-		add(IncidentOp, in)
+		lines = append(lines, resultLines(n, IncidentOp, in)...)
 	}
-	add(WatchOp, w)
 	return lines
+}
+
+func resultLines(n harness.NodeID, f string, result any) []harness.Op {
+	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
+	done := op
+	done.Kind = harness.OK
+	done.Result, _ = json.Marshal(result) // cannot fail: the result is plain data
+	return []harness.Op{op, done}
 }
 
 func isFinalResult(op harness.Op, f string) bool {
@@ -133,6 +141,12 @@ func Incidents(h []harness.Op) (all []Incident, err error) {
 	}
 	slices.SortStableFunc(all, func(a, b Incident) int { return cmp.Compare(a.At, b.At) })
 	return all, nil
+}
+
+// Removals returns the incidents of type [Removal] in the order of time.
+func Removals(h []harness.Op) []Incident {
+	all, _ := Incidents(h) // the checker reports the error
+	return slices.DeleteFunc(all, func(in Incident) bool { return in.Type != Removal })
 }
 
 func decodeError(op harness.Op, err error) error {

@@ -57,7 +57,7 @@ func (f attachFixture) containerStates(names []string, first string) map[string]
 		if err != nil {
 			return err
 		}
-		defer removeContainer(f.Context(), f.factory.cli, beside)
+		defer f.factory.removeContainer(f.Context(), beside)
 
 		rules, err := execInContainer(f.Context(), f.factory.cli, beside, "", "bash", "-c", first+`
 			for f in iptables ip6tables; do $f-nft-save; done |

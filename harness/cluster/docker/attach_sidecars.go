@@ -143,6 +143,7 @@ func (c *attachedCluster) startSidecar(
 	}
 	nodePod := &pod{busy: make(chan struct{}, 1), stopSignal: now.stopSignal}
 	nodePod.storeID.Store(id)
+	p.removals.expect(expectedContainer{id: id, name: now.name, node: n})
 	sidecar := p.toolboxSpec(container.NetworkMode("container:" + now.networkOwner))
 	sidecar.name = sidecarName(now.networkOwner)
 	sidecar.config.Labels = map[string]string{labelAttached: id, labelInitialState: now.state}

@@ -267,7 +267,7 @@ func TestSecondRunOnANodeIsRefused(t *testing.T) {
 
 	// Once a run's process is gone, another run can attach, and undoes its faults.
 	mustSucceed(t, a.Kill(t.Context(), "n2"))
-	a.cluster.running.lease.release()
+	abandonClaim(t, a.cluster.Cluster)
 	if _, err := Attach(t.Context(), second); err != nil {
 		t.Errorf("after the end of the first run: %v", err)
 	}

@@ -78,7 +78,7 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		}
 
 		for _, o := range condemned.all() {
-			leases[o.labels[labelLease]] = true
+			leases[leasePath(o.labels)] = true
 		}
 
 		removeErr = condemned.remove(ctx, cli, runs, &done)

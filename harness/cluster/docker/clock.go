@@ -203,7 +203,7 @@ func (p *podFactory) clockSidecarOpener(n harness.NodeID, node *pod, attached bo
 			return nil, inject.ErrNoProcess
 		}
 		if last != "" {
-			removeContainer(ctx, p.cli, last)
+			p.removeContainer(ctx, last)
 		}
 
 		command = slices.Concat([]string{"/shaper"}, command, []string{state.ID})
@@ -239,14 +239,16 @@ func startWithStdio(ctx context.Context, cli *client.Client, id string) (io.Read
 }
 
 // resetClock restores the true time on the node of a clock sidecar. The sidecar normally does that
-// when its input ends. If it exited with an error, it is run again with no skew.
+// when its input ends. If it exited with an error, or replaces a removed sidecar, it is run with no
+// skew.
 func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 	seconds := 5
 	err := cli.ContainerStop(ctx, sidecar, container.StopOptions{Timeout: &seconds})
 	if err != nil {
 		return err
 	}
-	if state, err := cli.ContainerInspect(ctx, sidecar); err != nil || state.State.ExitCode == 0 {
+	state, err := cli.ContainerInspect(ctx, sidecar)
+	if err != nil || state.State.ExitCode == 0 && state.State.Status != container.StateCreated {
 		return err
 	}
 

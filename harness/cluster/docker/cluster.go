@@ -190,7 +190,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 		labels[labelKept] = "true"
 	}
 
-	disks := new(loopDisks)
+	disks, removals := new(loopDisks), watchRemovals(ctx, cli)
 	defer func() {
 		if err != nil {
 			// Clean up even if ctx was canceled.
@@ -198,11 +198,12 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 			defer cancel()
 			err = errors.Join(err, removeRun(cleanupCtx, cli, c.opts.Run))
 			disks.close()
+			removals.close()
 			release()
 		}
 	}()
 
-	plan := &podFactory{cli: cli, opts: c.opts, links: c.links, labels: labels}
+	plan := &podFactory{cli: cli, opts: c.opts, links: c.links, labels: labels, removals: removals}
 	plan.usesLoopDevices, plan.disks = c.loop.wanted.Load(), disks
 	if plan.hostImage, err = c.opts.ensureToolsImage(ctx, cli); err != nil {
 		return nil, err
@@ -292,7 +293,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 
 	r.tracers.close()
 	c.clocks.close()
-	if err := removeRun(ctx, r.cli, c.opts.Run); err != nil {
+	if err := errors.Join(r.factory.replaceRemovedSidecars(ctx), removeRun(ctx, r.cli, c.opts.Run)); err != nil {
 		// The cluster still counts as running, so that Stop can be tried again.
 		return fmt.Errorf("stop: %w", err)
 	}
@@ -302,6 +303,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	c.mu.Unlock()
 
 	r.factory.disks.close()
+	r.factory.removals.close()
 	r.releaseClaim()
 	if err := c.links.Stop(ctx); err != nil {
 		return fmt.Errorf("stop: %w", err)
@@ -361,7 +363,7 @@ func (c *Cluster) pod(n harness.NodeID) (*runningCluster, *pod, error) {
 
 // forEachConcurrently calls f concurrently for all elements and joins the errors. One failure does
 // not stop the other calls.
-func forEachConcurrently[T comparable](over []T, f func(T) error) error {
+func forEachConcurrently[T any](over []T, f func(T) error) error {
 	var eg errgroup.Group
 	errs := make([]error, len(over))
 	eg.SetLimit(32)

@@ -99,7 +99,7 @@ func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command fu
 	if err != nil {
 		return err
 	}
-	defer removeContainer(ctx, r.cli, id)
+	defer r.factory.removeContainer(ctx, id)
 
 	dir := path.Join(data.Target, below)
 	if since, ok := p.servingSince(store.State); ok && !p.files.hasData {
@@ -203,6 +203,7 @@ func (r *runningCluster) repopulateVolume(ctx context.Context, n harness.NodeID,
 		}
 	}
 
+	r.factory.removals.forget(id)
 	return errors.Join(
 		r.factory.copyInto(ctx, p.storeContainer(), copies),
 		r.cli.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true}),

@@ -7,7 +7,6 @@ import (
 	"net/netip"
 	"os/exec"
 	"strings"
-	"time"
 
 	"github.com/docker/docker/client"
 

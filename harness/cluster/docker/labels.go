@@ -9,11 +9,14 @@ const (
 	labelNode = "cartwheel.node" // on containers and volumes: the node that they belong to
 	labelRole = "cartwheel.role" // containers: "host", "store", "companion", ...
 	labelKept = "cartwheel.kept" // "true" if the user wants the cluster to outlive its run
-	// when the run began, in Unix seconds; without it, earlier releases would remove the run
-	labelRunStart = "cartwheel.since"
+
+	// Earlier releases remove a run if the file in labelOldLease is missing. Without that label, they
+	// do so six hours after the time in labelOldStart, which is therefore in the far future.
+	labelOldLease = "cartwheel.lease"
+	labelOldStart = "cartwheel.since" // in Unix seconds
 
 	// The process that owns the run: the path of its lock file, its ID, and its [place].
-	labelLease        = "cartwheel.lease"
+	labelLease        = "cartwheel.lock"
 	labelPid          = "cartwheel.pid"
 	labelMachine      = "cartwheel.machine"
 	labelBoot         = "cartwheel.boot"

@@ -30,6 +30,7 @@ func (c *Cluster) Monitor() monitor.Sources {
 		Ahead:        c.engineClockOffset,
 		File:         c.readFile,
 		Events:       c.eventWatcher(time.Now()),
+		Removals:     c.removals,
 		Data:         c.archiveData,
 		Threads:      c.dumpThreads,
 		SeesRestarts: true,

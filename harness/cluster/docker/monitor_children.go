@@ -66,7 +66,7 @@ func (c *thirdPartyCluster) watchChildExits(ctx context.Context, n harness.NodeI
 
 		if next.last || !w.watching && !w.outlivesNode {
 			w.disconnect()
-			removeContainer(ctx, r.cli, w.container)
+			r.factory.removeContainer(ctx, w.container)
 		}
 	}
 

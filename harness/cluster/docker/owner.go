@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ func Claim(ctx context.Context, run string) (labels map[string]string, release f
 	return map[string]string{
 		labelOurs:         "true",
 		labelRun:          run,
-		labelRunStart:     strconv.FormatInt(time.Now().Unix(), 10),
+		labelOldStart:     "99999999999",
 		labelLease:        held.path,
 		labelPid:          strconv.Itoa(os.Getpid()),
 		labelMachine:      here.machine,
@@ -56,7 +57,7 @@ func HasAbandonedClaims(prefix string) (some bool, forget func()) {
 func IsOrphaned(labels map[string]string) bool {
 	here := currentPlace()
 	there := place{machine: labels[labelMachine], boot: labels[labelBoot], pidNamespace: labels[labelPidNamespace]}
-	lease := inspectLease(labels[labelLease])
+	lease := inspectLease(leasePath(labels))
 
 	switch {
 	case lease == leaseHeld:
@@ -69,6 +70,10 @@ func IsOrphaned(labels map[string]string) bool {
 		return true
 	}
 	return there == here && here.pidNamespace != "" && isProcessGone(labels[labelPid])
+}
+
+func leasePath(labels map[string]string) string {
+	return cmp.Or(labels[labelLease], labels[labelOldLease])
 }
 
 // isProcessGone reports whether no process of any user has the ID in this PID namespace.

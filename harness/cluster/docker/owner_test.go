@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -27,11 +28,20 @@ func claimInTempDirs(t *testing.T) (live, killed map[string]string) {
 	return live, killed
 }
 
+// abandonClaim leaves a cluster's lock file as the death of its process would.
+func abandonClaim(t *testing.T, c *Cluster) {
+	t.Helper()
+	c.running.releaseClaim()
+	path := c.running.factory.labels[labelLease]
+	mustSucceed(t, os.WriteFile(path, nil, 0o600))
+	t.Cleanup(func() { removeStaleLease(path) })
+}
+
 func TestIsOrphanedNeedsAProof(t *testing.T) {
 	type labels = map[string]string
 	live, killed := claimInTempDirs(t)
-	missing := filepath.Join(t.TempDir(), "missing.lock")
-	for _, machine := range []string{live[labelMachine], "shares-home"} {
+	host, missing := live[labelMachine], filepath.Join(t.TempDir(), "missing.lock")
+	for _, machine := range []string{host, "shares-home"} {
 		place{machine: machine, boot: "earlier"}.recordBoot()
 	}
 
@@ -41,7 +51,7 @@ func TestIsOrphanedNeedsAProof(t *testing.T) {
 	}{
 		"live":                           {live, nil, false},
 		"live, other temporary folder":   {live, labels{labelLease: missing}, false},
-		"live, old, other machine":       {live, labels{labelLease: missing, labelBoot: "b", labelRunStart: "1"}, false},
+		"live, old, other machine":       {live, labels{labelLease: missing, labelBoot: "b", labelOldStart: "1"}, false},
 		"taken over":                     {killed, labels{labelLease: live[labelLease]}, false},
 		"killed":                         {killed, nil, true},
 		"killed, ID reused":              {killed, labels{labelPid: live[labelPid]}, true},
@@ -51,7 +61,7 @@ func TestIsOrphanedNeedsAProof(t *testing.T) {
 		"before a reboot":                {live, labels{labelLease: missing, labelBoot: "earlier"}, true},
 		"clone of this machine":          {killed, labels{labelBoot: "b"}, false},
 		"machine with our home folder":   {killed, labels{labelMachine: "shares-home", labelBoot: "earlier"}, false},
-		"earlier release, killed":        {killed, labels{labelBoot: ""}, true},
+		"earlier release, killed":        {labels{labelOldLease: killed[labelLease]}, labels{labelMachine: host}, true},
 		"earlier release, no lock file":  {killed, labels{labelBoot: "", labelLease: missing}, false},
 		"earlier release, other machine": {killed, labels{labelBoot: "", labelMachine: "m"}, false},
 		"no labels":                      {labels{}, nil, false},
@@ -84,5 +94,26 @@ func TestScopeIncludesKeptAndLiveRunsOnlyOnRequest(t *testing.T) {
 		if got != want {
 			t.Errorf("%+v: got the runs %q, want %q", scope, got, want)
 		}
+	}
+}
+
+func TestKeptClusterOutlivesLaterRuns(t *testing.T) {
+	needEngine(t)
+	o := quietOptions(t, runName(t))
+	o.Nodes, o.Keep = 1, true
+	abandonClaim(t, startCluster(t, o))
+
+	later, err := New(o)
+	mustSucceed(t, err)
+	if err := later.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "another run is named") {
+		t.Errorf("a run of the same name: got %v, want it refused", err)
+	}
+	if left := leftoversOf(t, o.Run); len(left.containers) != 2 {
+		t.Errorf("got %+v, want both containers of the kept cluster", left)
+	}
+
+	_, err = Clean(t.Context(), Scope{Run: o.Run})
+	if left := leftoversOf(t, o.Run); err != nil || !left.isEmpty() {
+		t.Errorf("after Clean: got %+v, %v; want nothing", left, err)
 	}
 }

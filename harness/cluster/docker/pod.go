@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/containerd/errdefs"
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
 	"github.com/docker/docker/api/types/network"
@@ -92,7 +93,8 @@ type podFactory struct {
 	usesLoopDevices        bool                // data volumes are on loop devices, see power.go
 	publishWait            time.Duration       // for a port to be published; default [defaultPublishWait]
 	disks                  *loopDisks
-	unrunnableHealthChecks []string // services whose health check cannot run
+	removals               *removalWatch // nil in a temporary run
+	unrunnableHealthChecks []string      // services whose health check cannot run
 }
 
 // A peer is a node and its address on the plan's network.
@@ -238,8 +240,9 @@ func (p *podFactory) startPod(
 
 	if err := eg.Wait(); errors.Is(err, errPortNotPublished) {
 		if id := nodePod.storeContainer(); id != "" {
-			removeContainer(ctx, p.cli, id)
+			p.removeContainer(ctx, id)
 		}
+		p.removals.forget(nodePod.host)
 		return nil, "", errors.Join(err, engineObject{id: nodePod.host, role: "host"}.removeContainer(ctx, p.cli))
 	} else if err != nil {
 		return nil, "", err
@@ -277,7 +280,7 @@ func (p *podFactory) startSidecar(
 		err = checkStillRunning(ctx, p.cli, id)
 	}
 	if err != nil {
-		removeContainer(ctx, p.cli, id)
+		p.removeContainer(ctx, id)
 		return "", err
 	}
 	return id, nil
@@ -295,16 +298,21 @@ func (p *podFactory) startServer(
 	}
 
 	if conn, err = startWithStdio(ctx, p.cli, id); err != nil {
-		removeContainer(ctx, p.cli, id)
+		p.removeContainer(ctx, id)
 	}
 	return conn, id, err
 }
 
 // removeContainer removes a container. If that fails, the container is removed with the run.
-func removeContainer(ctx context.Context, cli *client.Client, id string) {
+func (p *podFactory) removeContainer(ctx context.Context, id string) {
 	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 	defer cancel()
-	_ = cli.ContainerRemove(cleanupCtx, id, container.RemoveOptions{Force: true})
+
+	undo := p.removals.forget(id)
+	err := p.cli.ContainerRemove(cleanupCtx, id, container.RemoveOptions{Force: true})
+	if errdefs.IsNotFound(err) || errdefs.IsConflict(err) { // somebody else has removed it, or is doing so
+		undo()
+	}
 }
 
 // A containerSpec holds the arguments for creating a container.
@@ -438,15 +446,16 @@ func (p *podFactory) createContainer(
 	s.config.Labels = labels
 	s.config.Labels[labelNode], s.config.Labels[labelRole] = string(self.node), role
 
+	name := cmp.Or(s.name, p.containerName(self, role))
 	err = callWithoutCancel(ctx, func(ctx context.Context) error {
-		created, err := p.cli.ContainerCreate(ctx, s.config, s.host, s.net, s.platform,
-			cmp.Or(s.name, p.containerName(self, role)))
+		created, err := p.cli.ContainerCreate(ctx, s.config, s.host, s.net, s.platform, name)
 		id = created.ID
 		return err
 	})
 	if err != nil {
 		return "", fmt.Errorf("create %s container: %w", role, err)
 	}
+	p.removals.expect(expectedContainer{id: id, name: name, node: self.node, spec: s})
 	return id, nil
 }
 

@@ -32,7 +32,7 @@ func (p *podFactory) findUndroppableWrites(
 	if err != nil {
 		return undroppableWrites{}, err
 	}
-	defer removeContainer(ctx, p.cli, id)
+	defer p.removeContainer(ctx, id)
 	out, err := execInContainer(ctx, p.cli, id, "", inject.UndroppableWritesCommand(since, p.disks.of(n).Number)...)
 	return summarizeUndroppableWrites(out), err
 }

@@ -86,7 +86,7 @@ func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, net
 
 	published, err := p.awaitPublishedPorts(ctx, created.id, ports)
 	if err != nil {
-		removeContainer(ctx, p.cli, created.id)
+		p.removeContainer(ctx, created.id)
 		return nil, fmt.Errorf("relay: %w", err)
 	}
 	for i, n := range nodes {

@@ -162,6 +162,9 @@ func (r *runningCluster) removeNodeObjects(ctx context.Context, n harness.NodeID
 	if err != nil {
 		return err
 	}
+	for _, o := range left.containers {
+		r.factory.removals.forget(o.id)
+	}
 	return left.remove(ctx, r.cli, map[string]bool{}, &Cleaned{})
 }
 

@@ -101,7 +101,7 @@ func (c *Cluster) triggerThreadDump(ctx context.Context, n harness.NodeID) error
 	if err != nil {
 		return err
 	}
-	defer removeContainer(ctx, r.cli, id)
+	defer r.factory.removeContainer(ctx, id)
 
 	// The script ends with the node's first process, so an error does not mean that it has failed.
 	signaled, err := execInContainer(ctx, r.cli, id, "", "bash", "-c", threadDumpScript)

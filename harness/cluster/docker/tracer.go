@@ -72,7 +72,7 @@ func (all *tracerSidecars) close() {
 // tracerOpener returns a function that starts a node's tracer, replacing the previous one.
 func (p *podFactory) tracerOpener(n harness.NodeID, pids container.PidMode) inject.Opener {
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
-		removeContainer(ctx, p.cli, p.containerName(peer{node: n}, "tracer"))
+		p.removeContainer(ctx, p.containerName(peer{node: n}, "tracer"))
 		id, err := p.createContainer(ctx, peer{node: n}, "tracer", processSidecarSpec(p.hostImage, pids, command))
 		if err != nil {
 			return nil, err

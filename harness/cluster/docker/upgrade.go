@@ -41,6 +41,7 @@ func (r *runningCluster) recreateContainer(
 	b.logs = logs.Bytes()
 	change(&b)
 
+	r.factory.removals.forget(p.storeContainer())
 	// RemoveVolumes removes only anonymous volumes, so the data volume stays.
 	if err := ignoreNotFound(0, r.cli.ContainerRemove(ctx, p.storeContainer(),
 		container.RemoveOptions{Force: true, RemoveVolumes: true})); err != nil {

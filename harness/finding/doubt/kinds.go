@@ -53,6 +53,7 @@ const (
 
 	Unfinished       harness.DoubtKind = "unfinished-run"
 	NotCleanedUp     harness.DoubtKind = "not-cleaned-up"
+	ContainerRemoved harness.DoubtKind = "container-removed"
 	FaultNotVerified harness.DoubtKind = "fault-not-verified"
 	MalformedHistory harness.DoubtKind = "malformed-history"
 	DoubtfulAnswer   harness.DoubtKind = "doubtful-answer"
@@ -212,6 +213,12 @@ var kinds = map[harness.DoubtKind]kindInfo{
 		class:  Harness,
 		cause:  "The run could not remove all that it had set up.",
 		advice: "run 'cartwheel clean', and check that no fault is left",
+	},
+	ContainerRemoved: {
+		class: Harness,
+		cause: "A container of the run has vanished, for example by `docker rm -f`. The run ends, and only " +
+			"a violation that was proven before the removal counts.",
+		advice: "find out what removes containers on this Docker Engine, and repeat the run",
 	},
 	FaultNotVerified: {
 		class: Harness,

@@ -275,7 +275,8 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 		}
 		saved := &savedLog{dir: dir, name: name, limit: headAndTailBytesMax}
 		lines, err := m.scanAndSaveLog(ctx, saved, stamps, epoch, s, fetch)
-		if err != nil && ctx.Err() != nil {
+		// A log that went with its container may have announced an exit.
+		if err != nil && (ctx.Err() != nil || len(m.rules.Exits) > 0) {
 			s.CutShort()
 		}
 		s.Renumber = saved.lineInFile

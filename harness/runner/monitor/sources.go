@@ -30,6 +30,9 @@ type Sources struct {
 	// Children reports [crash.ChildrenWatched], then each [crash.ChildExit] until the node or ctx
 	// ends. Their times are this machine's.
 	Children func(ctx context.Context, n harness.NodeID, report func(Event)) error
+	// Removals returns the containers that have been removed from outside the run. Their times are
+	// those of Events. It may block for some seconds if there are any.
+	Removals func(ctx context.Context) []Removal
 
 	// Data writes a node's data directory as a tar archive. Only nodes of the run's own have it.
 	Data Fetch

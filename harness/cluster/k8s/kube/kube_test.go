@@ -64,7 +64,7 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 		defer end()
 		if name == "ended" { // a killed process leaves its file unlocked
 			end()
-			if err := os.WriteFile(run.Owner["cartwheel.lease"], nil, 0o600); err != nil {
+			if err := os.WriteFile(run.Owner["cartwheel.lock"], nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
