@@ -40,8 +40,8 @@ func (r *runState) cancelOnRemoval(ctx context.Context) (_ context.Context, stop
 
 // checkNothingRemoved returns an error that names a removed container, if there is one.
 func (r *runState) checkNothingRemoved(ctx context.Context) error {
-	for _, removal := range r.monitor.Load().FindRemovals(ctx) {
-		return fmt.Errorf("the container %s %w", removal.Container, errContainerRemoved)
+	if all := r.monitor.Load().FindRemovals(ctx); len(all) > 0 {
+		return fmt.Errorf("the container %s %w", all[0].Container, errContainerRemoved)
 	}
 	return nil
 }

@@ -55,7 +55,8 @@ func TestRemovedContainerEndsTheRunAndExcusesOnlyWhatFollows(t *testing.T) {
 				t.Errorf("%s: got %s %q, %v, announced: %v; want %s, announced: %v",
 					name, res.Verdict, res.Reasons, err, announced, c.want, c.wantAnnounced)
 			}
-			if first := doubt.Of(res)[0]; first.Kind != doubt.ContainerRemoved || !strings.Contains(first.Text, "db-1") {
+			first := doubt.Of(res)[0]
+			if first.Kind != doubt.ContainerRemoved || !strings.Contains(first.Text, "db-1") {
 				t.Errorf("%s: got the first doubt %+v, want the removal of db-1", name, first)
 			}
 			if took := time.Since(start); took >= o.Time {

@@ -106,8 +106,8 @@ func mayDependOn(f harness.Finding, a harness.Anomaly, match func(line int) bool
 	return len(a.Ops) == 0 || !isProvedByItsOps(f, a) || slices.ContainsFunc(a.Ops, match)
 }
 
-// excuseEffectsOfRemovals excuses what may follow from the first removal of a container. The checker
-// of crashes does that itself, because one of its anomalies may have crashes from before and after.
+// excuseEffectsOfRemovals excuses what may follow from the first removal of a container. The
+// crash checker does that itself, because one anomaly may have crashes from before and after.
 func excuseEffectsOfRemovals(findings []harness.Finding, removals []crash.Incident, h *batch.History) {
 	if len(removals) == 0 {
 		return

@@ -35,9 +35,9 @@ func MemoryLimit() int64 {
 // heapArenaBytes is the unit in which Go reserves address space for its heap.
 const heapArenaBytes = 64 << 20
 
-// usableMappings returns how many bytes the runtime can hold under a limit on mappings. Such a limit
-// also counts static data, and "ulimit -v" the gigabyte that the runtime reserves when it starts.
-// The margin is for the last arena, and for free pages, which stay mapped.
+// usableMappings returns how many bytes the runtime can hold under a limit on mappings. Such a
+// limit also counts static data, and "ulimit -v" the gigabyte that the runtime reserves at its
+// start. The margin is for the last arena, and for free pages, which stay mapped.
 func usableMappings(limitBytes, countedBytes, runtimeBytes int64) int64 {
 	left := limitBytes - max(0, countedBytes-runtimeBytes)
 	return max(left-heapArenaBytes, left/4)

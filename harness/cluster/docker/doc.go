@@ -21,8 +21,8 @@
 // machine is not changed, and an engine in a virtual machine works too.
 //
 // Every object has labels that name its run. Each run holds a file lock that the kernel releases
-// when the process dies. [Clean] removes the objects of a run only with such a proof of its end, see
-// [IsOrphaned], or if the user names the run.
+// when the process dies. [Clean] removes the objects of a run only with such a proof of its end,
+// see [IsOrphaned], or if the user names the run.
 //
 // A [Cluster] is safe for concurrent use.
 package docker

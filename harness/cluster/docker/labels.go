@@ -10,8 +10,8 @@ const (
 	labelRole = "cartwheel.role" // containers: "host", "store", "companion", ...
 	labelKept = "cartwheel.kept" // "true" if the user wants the cluster to outlive its run
 
-	// Earlier releases remove a run if the file in labelOldLease is missing. Without that label, they
-	// do so six hours after the time in labelOldStart, which is therefore in the far future.
+	// Earlier releases remove a run if the file in labelOldLease is missing. Without that label,
+	// they do so six hours after the time in labelOldStart, which is therefore in the far future.
 	labelOldLease = "cartwheel.lease"
 	labelOldStart = "cartwheel.since" // in Unix seconds
 

@@ -51,7 +51,7 @@ func TestIsOrphanedNeedsAProof(t *testing.T) {
 	}{
 		"live":                           {live, nil, false},
 		"live, other temporary folder":   {live, labels{labelLease: missing}, false},
-		"live, old, other machine":       {live, labels{labelLease: missing, labelBoot: "b", labelOldStart: "1"}, false},
+		"live, other machine":            {live, labels{labelLease: missing, labelBoot: "b"}, false},
 		"taken over":                     {killed, labels{labelLease: live[labelLease]}, false},
 		"killed":                         {killed, nil, true},
 		"killed, ID reused":              {killed, labels{labelPid: live[labelPid]}, true},
@@ -61,7 +61,7 @@ func TestIsOrphanedNeedsAProof(t *testing.T) {
 		"before a reboot":                {live, labels{labelLease: missing, labelBoot: "earlier"}, true},
 		"clone of this machine":          {killed, labels{labelBoot: "b"}, false},
 		"machine with our home folder":   {killed, labels{labelMachine: "shares-home", labelBoot: "earlier"}, false},
-		"earlier release, killed":        {labels{labelOldLease: killed[labelLease]}, labels{labelMachine: host}, true},
+		"earlier release, killed":        {labels{labelOldLease: killed[labelLease], labelMachine: host}, nil, true},
 		"earlier release, no lock file":  {killed, labels{labelBoot: "", labelLease: missing}, false},
 		"earlier release, other machine": {killed, labels{labelBoot: "", labelMachine: "m"}, false},
 		"no labels":                      {labels{}, nil, false},

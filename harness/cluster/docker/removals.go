@@ -44,7 +44,7 @@ type expectedContainer struct {
 
 	isForgotten bool // the run removes it itself
 
-	// By the engine's clock: the first signal that may have ended its latest process, and its removal.
+	// By the engine's clock: the first signal that may have ended its last process, and its end.
 	signaledAt, destroyedAt time.Time
 	destroyed               chan struct{} // closed when destroyedAt is set
 }

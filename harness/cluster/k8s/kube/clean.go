@@ -116,9 +116,10 @@ func (c *Client) listRemovable(
 	}
 
 	return slices.DeleteFunc(found, func(o metav1.PartialObjectMetadata) bool {
-		return !docker.IsOrphaned(o.Annotations) || slices.ContainsFunc(jobs, func(j metav1.PartialObjectMetadata) bool {
+		isLiveOwner := func(j metav1.PartialObjectMetadata) bool {
 			return j.Labels[LabelRun] == o.Labels[LabelRun] && !docker.IsOrphaned(j.Annotations)
-		})
+		}
+		return !docker.IsOrphaned(o.Annotations) || slices.ContainsFunc(jobs, isLiveOwner)
 	}), nil
 }
 
