@@ -338,5 +338,5 @@ down: ## remove those nodes and their data
 
 .PHONY: clean
 clean: ## remove build output, and what killed runs left in Docker
-	@if command -v go >/dev/null; then go run ./harness/cmd/cartwheel clean 2>&1 | head -n 1; fi
+	@if command -v go >/dev/null; then go run ./harness/cmd/cartwheel clean --except-kept 2>&1 | head -n 1; fi
 	rm -rf bin dist
