@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/lab/mutants"
 	"cartwheel/harness/lab/mutation"
 	"cartwheel/harness/launch"
+	"cartwheel/internal/plaintext"
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
@@ -128,9 +129,13 @@ func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, docu
 		if len(x.Mutants) == 0 {
 			return err
 		}
-		if a.verdict = x.Verdict(); ctx.Err() != nil {
-			a.verdict = harness.Unknown // mutants that were not tried are neither found nor missed
+		if ctx.Err() != nil { // mutants that were not tried are neither found nor missed
+			a.verdict = harness.Unknown
+			a.print("to go on, repeat the command with --resume %s", plaintext.ShellWord(s.ResultsDir))
+			return err
 		}
+
+		a.verdict = x.Verdict()
 		err = errors.Join(err, x.WriteText(a.out))
 		a.printMeasurement("mutants_killed_ratio %.4g 1", x.KilledRatio())
 		a.printMeasurement("control_false_alarms %d 1", x.FalseAlarms())
