@@ -11,8 +11,10 @@ import (
 
 func TestHuntWithoutLastGoodCommitIsUnknownUntilOneIsNamed(t *testing.T) {
 	testmark.Slow(t)
-	hunt := append([]string{"hunt", "--seeds", "1", "--shrink", "0", "--allow-unknown", "--baseline", "last-good",
-		"--state", "state.json"}, inQueueProject(t, true)...)
+	hunt := append([]string{
+		"hunt", "--seeds", "1", "--shrink", "0", "--allow-unknown", "--baseline", "last-good",
+		"--state", "state.json",
+	}, inQueueProject(t, true)...)
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	gittest.Run(t, "init")
 	head := gittest.Commit(t, nil)

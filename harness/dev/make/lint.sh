@@ -42,6 +42,6 @@ lint_scripts() {
 lint_scripts
 check_go_format
 lint_go
-go test -count=1 -vet=off ./harness/dev/lint
+go test -short -count=1 -vet=off ./harness/dev/lint
 # This compiles every dependency a second time.
 [ -n "${SHORT:-}" ] || GOOS=darwin GOARCH=arm64 go vet ./...

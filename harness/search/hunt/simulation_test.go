@@ -325,7 +325,6 @@ func TestSimulatedHuntsOfDistinctBugs(t *testing.T) {
 		{time.Hour, 100 * time.Second, 0, 0.7},
 	} {
 		t.Run(fmt.Sprintf("budget=%v,run=%v,old=%v,new=%v", c.budget, c.runTime, c.old, c.new), func(t *testing.T) {
-
 			hunts := 1000
 			if c.budget == time.Hour {
 				hunts = 200
