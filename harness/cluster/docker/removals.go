@@ -67,7 +67,7 @@ func watchRemovals(ctx context.Context, cli *client.Client) *removalWatch {
 		messages, errs := cli.Events(ctx, events.ListOptions{Filters: wanted})
 		for {
 			select {
-			case <-errs: // later removals are still found, but have no time
+			case <-errs: //nolint:errcheck // later removals are still found, but have no time
 				return
 			case m := <-messages:
 				w.noteEvent(m)
