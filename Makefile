@@ -104,6 +104,10 @@ test/sim: go ## run all tests of the simulator, the workloads and hunts
 test/slow: go ## run all other tests that need no Docker, also the slow ones
 	@$(scripts)/test.sh slow
 
+.PHONY: test/defects
+test/defects: go ## test the checkers with every defect in their tables, and not only a sample
+	@$(scripts)/test.sh defects
+
 .PHONY: test/race
 test/race: go ## test concurrent code with the race detector
 	@$(scripts)/test.sh race $(RACE)

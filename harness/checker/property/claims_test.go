@@ -157,7 +157,7 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 	return runner.Check(t.Context(), rec.Plan, w, rec.History, time.Hour), rec.History
 }
 
-// With -short it runs a third of the cells.
+// Without -all-cases, it runs a third of the cells.
 func TestClaimMatrix(t *testing.T) {
 	testmark.Slow(t)
 	for n, line := range strings.Split(claimMatrix, "\n") {

@@ -142,7 +142,7 @@ var rareConvergenceSeeds = []uint64{999, 1616, 1733, 1887}
 func TestVerdictMatchesTrueFinalState(t *testing.T) {
 	testmark.Slow(t)
 	seeds := *convergenceSeeds
-	if testing.Short() {
+	if !*allCases {
 		seeds /= 20
 	}
 

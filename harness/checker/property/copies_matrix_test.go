@@ -184,7 +184,7 @@ func runReplicated(t *testing.T, row []string, defect string, kills ...harness.F
 	return res
 }
 
-// With -short it runs a third of the cells.
+// Without -all-cases, it runs a third of the cells.
 func TestReplicaMatrix(t *testing.T) {
 	testmark.Slow(t)
 	for n, line := range strings.Split(strings.TrimSpace(replicaMatrix), "\n")[1:] {

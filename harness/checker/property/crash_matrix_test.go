@@ -64,7 +64,7 @@ func (c crashLogCluster) Monitor() monitor.Sources {
 	}
 }
 
-// With -short it runs one cell of each row.
+// Without -all-cases, it runs one cell of each row.
 func TestCrashColumnsOfTheMatrix(t *testing.T) {
 	testmark.Slow(t)
 	// The consistency model makes no difference, so one row of each workload is enough.

@@ -292,7 +292,7 @@ func (d describedStore) run(t *testing.T, line string) (res harness.Result) {
 func (d describedStore) hasGetLocal() bool { return !d.lacksGetLocal && d.workload != "fields" }
 
 // descriptions returns the further lines with which the store is tested. The first is empty.
-// With -short there is only one.
+// Without -all-cases, there is only one.
 func (d describedStore) descriptions() []string {
 	lines := []string{""}
 	for _, row := range trueLines {
@@ -302,7 +302,7 @@ func (d describedStore) descriptions() []string {
 
 	return slices.DeleteFunc(lines, func(line string) bool {
 		needsGetLocal := strings.HasPrefix(line, "replication") || strings.HasPrefix(line, "durable")
-		return needsGetLocal && !d.hasGetLocal() || line != d.needs && (d.needs != "" || testing.Short())
+		return needsGetLocal && !d.hasGetLocal() || line != d.needs && (d.needs != "" || !*allCases)
 	})
 }
 

@@ -126,7 +126,7 @@ func runFeature(
 	return res
 }
 
-// With -short it runs one cell of each row.
+// Without -all-cases, it runs one cell of each row.
 func TestFeatureMatrix(t *testing.T) {
 	testmark.Slow(t)
 	lines := strings.Split(strings.TrimSpace(featureMatrix), "\n")
@@ -154,7 +154,7 @@ func TestFeatureMatrix(t *testing.T) {
 				})
 			})
 
-			if testing.Short() {
+			if !*allCases {
 				break
 			}
 		}

@@ -77,7 +77,7 @@ var forms = []struct {
 	}},
 }
 
-// With -short it runs one cell in 37.
+// Without -all-cases, it runs one cell in 37.
 func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 	testmark.Slow(t)
 	cells := 0

@@ -215,7 +215,7 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 	}
 }
 
-// With -short, each defect runs without a mask and with one of the masks.
+// Without -all-cases, each defect runs without a mask and with one of the masks.
 func TestNoMaskHidesADefect(t *testing.T) {
 	testmark.Slow(t)
 	for i, d := range ringDefects {
@@ -261,7 +261,7 @@ func TestReplicasCheckerCountsEachWorkloadOfAMixedRun(t *testing.T) {
 	}
 }
 
-// With -short, each mask runs with one workload.
+// Without -all-cases, each mask runs with one workload.
 func TestNoMaskBlamesACorrectStore(t *testing.T) {
 	testmark.Slow(t)
 	workloads := strings.Fields("unique register delete scan ttl fields")
@@ -284,7 +284,7 @@ func TestNoMaskBlamesACorrectStore(t *testing.T) {
 func TestCombinedMasks(t *testing.T) {
 	testmark.Slow(t)
 	seeds := uint64(400)
-	if testing.Short() {
+	if !*allCases {
 		seeds = 8
 	}
 
@@ -351,7 +351,7 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 	}
 }
 
-// With -short, each mask runs with one workload.
+// Without -all-cases, each mask runs with one workload.
 func TestNoMaskBlamesACorrectStoreWithZones(t *testing.T) {
 	testmark.Slow(t)
 	workloads := strings.Fields("unique register delete")

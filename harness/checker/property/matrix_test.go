@@ -193,12 +193,12 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 }
 
 // Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
-// the columns that exercise the protocol have them. With -short none does, and each row runs the
+// the columns that exercise the protocol have them. Without -all-cases, none does, and each row runs the
 // correct store and at most one defect.
 func TestDefectMatrix(t *testing.T) {
 	testmark.Slow(t)
 	var relay string
-	if !testing.Short() {
+	if *allCases {
 		relay = bridgetest.Build(t, "testdata/relay/main.go")
 	}
 

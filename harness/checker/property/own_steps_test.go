@@ -183,7 +183,7 @@ func TestNoStepOfARunRepairsADefectBeforeItIsSeen(t *testing.T) {
 func TestEpisodesPassACorrectElasticStore(t *testing.T) {
 	testmark.Slow(t)
 	step := 5
-	if testing.Short() {
+	if !*allCases {
 		step = 43
 	}
 

@@ -142,7 +142,7 @@ func fitsSomeTimestamps(writes, reads []call) bool {
 
 func TestQuorumAgreesWithBruteForce(t *testing.T) {
 	runs := 50000
-	if testing.Short() {
+	if !*allCases {
 		runs = 3000
 	}
 

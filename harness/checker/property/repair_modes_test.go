@@ -40,7 +40,7 @@ func drawRepairCase(seed uint64) convergenceCase {
 func TestVerdictIsTrueInEveryModeOfRepair(t *testing.T) {
 	testmark.Slow(t)
 	seeds := *repairSeeds
-	if testing.Short() {
+	if !*allCases {
 		seeds /= 10
 	}
 
@@ -64,7 +64,7 @@ func TestVerdictIsTrueInEveryModeOfRepair(t *testing.T) {
 	}
 	for _, mode := range []harness.RepairMode{harness.RepairAutomatic, harness.RepairByOperator, harness.RepairNever} {
 		for _, outcome := range []string{"correct: valid", "loses writes: invalid"} {
-			if outcomes[fmt.Sprintf("repair %q, %s", mode, outcome)] == 0 && !testing.Short() {
+			if outcomes[fmt.Sprintf("repair %q, %s", mode, outcome)] == 0 && *allCases {
 				t.Errorf("repair %q: got no run with the outcome %q", mode, outcome)
 			}
 		}

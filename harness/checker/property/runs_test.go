@@ -136,7 +136,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 	return res
 }
 
-// With -short, each scenario runs with one model.
+// Without -all-cases, each scenario runs with one model.
 func runScenarios(t *testing.T, all []scenario) {
 	for n, c := range all {
 		models := slices.Compact([]harness.ConsistencyModel{

@@ -1,8 +1,10 @@
 package property_test
 
-import "testing"
+import "flag"
 
-// isSampled reports whether a cell of a table runs. With -short, only one diagonal in oneIn does.
+var allCases = flag.Bool("all-cases", false, "run all cells of the tables, and all seeds")
+
+// isSampled reports whether a cell of a table runs. By default, only one diagonal in oneIn does.
 func isSampled(row, column, oneIn int) bool {
-	return !testing.Short() || (row+column)%oneIn == 0
+	return *allCases || (row+column)%oneIn == 0
 }

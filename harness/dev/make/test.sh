@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Usage: test.sh unit | changed REVISION | sim | slow | race [-race] | golden | fuzz TIME |
-#                docker ARGUMENTS OF GO TEST
+# Usage: test.sh unit | changed REVISION | sim | slow | defects | race [-race] | golden |
+#                fuzz TIME | docker ARGUMENTS OF GO TEST
 # Chooses the packages of a Make target, and runs "go test" on them.
 . harness/dev/make/common.sh
 
@@ -93,7 +93,12 @@ sim)
 slow)
 	use_image_flags
 	packages=$(go list ./... | except "$(go list "${simulating[@]}")")
-	go test $short_flag -vet=off -timeout $hang_limit $packages
+	# Some of these tests wait for real time, and would leave the cores idle.
+	go test $short_flag -vet=off -timeout $hang_limit -p $((2 * $(getconf _NPROCESSORS_ONLN))) $packages
+	;;
+defects)
+	use_image_flags
+	go test -vet=off -timeout 2h ./harness/checker/property -all-cases
 	;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
