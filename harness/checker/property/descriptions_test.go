@@ -112,7 +112,8 @@ func describedStores() []describedStore {
 		{
 			name: "catches up on a few keys while copies are read", repair: "automatic",
 			design: own(antiEntropy, func(d *replicaDesign) {
-				slowCopies(19 * s)(d)
+				// Slow reads of the load's last copies can delay the time to settle by some seconds.
+				slowCopies(25 * s)(d)
 				d.copySlowdown, d.outageStart = s, d.outageEnd-s/5
 			}),
 			breaks: "convergence without reads", needs: convergingCopies, isUndecided: true,

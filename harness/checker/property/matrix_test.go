@@ -193,8 +193,8 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 }
 
 // Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
-// the columns that exercise the protocol have them. Without -all-cases, none does, and each row runs the
-// correct store and at most one defect.
+// the columns that exercise the protocol have them. Without -all-cases, none does, and each row
+// runs the correct store and at most one defect.
 func TestDefectMatrix(t *testing.T) {
 	testmark.Slow(t)
 	var relay string
