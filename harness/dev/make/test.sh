@@ -104,7 +104,8 @@ race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	use_image_flags
 	if [ -n "${SHORT:-}" ]; then packages=$(quick_packages); else packages=$(go list ./...); fi
-	packages=$(concurrent <<<"$packages")
+	# These tests mostly start other programs or repeat whole runs, ten times slower with the detector.
+	packages=$(concurrent <<<"$packages" | grep -vE '/harness/(cmd/|dev/|checker/property$|launch$)')
 	CGO_ENABLED=${2:+1} go test ${2:-} $short_flag -vet=off -timeout 1h $packages
 	;;
 golden)
