@@ -48,6 +48,28 @@ func (p *ciOutput) check(inputs []string, githubSummary string) error {
 	return errors.Join(err, report.SummaryKind.CheckNamed(p.summary))
 }
 
+// refuseSharedOutputFile refuses two flags that name one new file. An existing file is of only one
+// kind, so one of the flags refuses it by its content.
+func refuseSharedOutputFile(flags *pflag.FlagSet) error {
+	flagOf := map[string]string{}
+	for _, name := range []string{"junit", "summary", "state"} {
+		path, _ := flags.GetString(name) // the command may lack the flag
+		if _, err := os.Stat(path); path == "" || err == nil {
+			continue
+		}
+
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return err
+		}
+		if other, isTaken := flagOf[absolute]; isTaken {
+			return output.Refuse(path, "is named by both --"+other+" and --"+name)
+		}
+		flagOf[absolute] = name
+	}
+	return nil
+}
+
 // arguments returns the same flags as arguments for a child process.
 func (p *ciOutput) arguments() (args []string) {
 	if p.junit != "" {

@@ -25,6 +25,7 @@ import (
 	"cartwheel/harness/search/hunt/page"
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/output"
 	"cartwheel/internal/plaintext"
 	"cartwheel/workloads/kv"
 )
@@ -193,6 +194,9 @@ func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet, isSimulated bool)
 func (h *huntOptions) checkFolder() error {
 	if h.Folder == "" {
 		return nil
+	}
+	if info, err := os.Stat(h.Folder); err == nil && !info.IsDir() {
+		return output.Refuse(h.Folder, "is not a folder")
 	}
 	return errors.Join(page.CheckPage(h.Folder), result.CheckPartFiles(h.Folder, h.Part))
 }

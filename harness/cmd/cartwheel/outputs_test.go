@@ -116,6 +116,15 @@ func TestOutputsReplaceOnlyEarlierOutput(t *testing.T) {
 	}
 }
 
+func TestOutputsThatCannotBeWrittenAreRefusedBeforeTheWork(t *testing.T) {
+	t.Chdir(t.TempDir())
+	putFile(t, "mine.json", usersText)
+
+	mustRefuse(t, shortTest+" --junit new --summary ./new", "./new")
+	mustRefuse(t, "hunt --target etcd --junit new --state new", "new")
+	mustRefuse(t, shortHunt+" --folder mine.json", "mine.json")
+}
+
 func (c outputCase) testFile(t *testing.T) {
 	putFile(t, "mine.json", usersText)
 	mustSucceed(t, os.Symlink("mine.json", "link"))

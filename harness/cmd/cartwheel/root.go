@@ -168,7 +168,7 @@ or CI set, a terminal gets the same plain lines as a log.`,
 				return !typed
 			})
 			githubSummary, _ := a.lookupEnv("GITHUB_STEP_SUMMARY")
-			return errors.Join(err, a.ci.check(args, githubSummary))
+			return errors.Join(err, refuseSharedOutputFile(c.Flags()), a.ci.check(args, githubSummary))
 		},
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
