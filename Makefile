@@ -97,7 +97,7 @@ test/changed: go ## run the quick tests of the packages that differ from BASE (d
 	@$(scripts)/test.sh changed $(or $(BASE),HEAD)
 
 .PHONY: test/sim
-test/sim: go ## run all tests of the simulator, the workloads and hunts
+test/sim: go ## run the tests that make whole runs and hunts, simulated or on fake stores
 	@$(scripts)/test.sh sim
 
 .PHONY: test/slow

@@ -6,11 +6,9 @@ import (
 	"testing"
 
 	"cartwheel/internal/git/gittest"
-	"cartwheel/internal/testmark"
 )
 
 func TestHuntWithoutLastGoodCommitIsUnknownUntilOneIsNamed(t *testing.T) {
-	testmark.Slow(t)
 	hunt := append([]string{
 		"hunt", "--seeds", "1", "--shrink", "0", "--allow-unknown", "--baseline", "last-good",
 		"--state", "state.json",

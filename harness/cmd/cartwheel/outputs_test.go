@@ -13,8 +13,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"cartwheel/internal/testmark"
 )
 
 // Flags of short simulations. The first loses a write.
@@ -96,7 +94,6 @@ func enterOutputsProject(t *testing.T, from string) (dir string) {
 }
 
 func TestOutputsReplaceOnlyEarlierOutput(t *testing.T) {
-	testmark.Slow(t)
 	project := enterOutputsProject(t, "")
 
 	for _, c := range outputCases {
@@ -218,7 +215,6 @@ func TestOutputCasesHaveEveryFlagThatNamesAPath(t *testing.T) {
 }
 
 func TestReportKeepsTheHistoriesInItsFolder(t *testing.T) {
-	testmark.Slow(t)
 	enterOutputsProject(t, "")
 	const imported, stored = "check --model register ", "check --workload register "
 
@@ -248,7 +244,6 @@ func TestReportKeepsTheHistoriesInItsFolder(t *testing.T) {
 
 // Only a hunt on real nodes has a state, so this test needs a store.
 func TestStateReplacesOnlyEarlierState(t *testing.T) {
-	testmark.Slow(t)
 	hunt := "hunt --seeds 1 --shrink 0 " + strings.Join(inQueueProject(t, true), " ")
 	putFile(t, "empty", "")
 	mustWork(t, hunt+" --state empty --folder other")

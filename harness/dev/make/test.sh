@@ -7,8 +7,6 @@
 # Property tests try the same cases each time, so that only a change can fail them. 0 draws a new seed.
 export RAPID_SEED=${RAPID_SEED:-1}
 
-# The folders whose tests do whole runs in simulation.
-simulating=(./harness/{lab,reference,scenario,search}/... ./harness/launch ./workloads/...)
 # SHORT=1 leaves out the slow tests.
 short_flag=${SHORT:+-short}
 # The limit is for tests that hang. In .ci/run, a package may get little CPU time for 15 minutes.
@@ -24,6 +22,11 @@ slow_packages() {
 except() { grep -vxF "${1:-none}" || true; }
 
 quick_packages() { go list ./... | except "$(slow_packages)"; }
+
+# simulating_packages prints the slow packages in the parts that make whole runs and hunts.
+simulating_packages() {
+	slow_packages | grep -E '^cartwheel/(workloads|harness/(cmd|lab|launch|reference|scenario|search|target))' || true
+}
 
 # changed_packages REVISION prints the packages with a file that differs from the revision.
 changed_packages() {
@@ -88,11 +91,12 @@ sim)
 	use_image_flags
 	# Tests in virtual time run one event after the other. With one thread for each package they take a
 	# fifth less CPU time.
-	go test $short_flag -vet=off -timeout $hang_limit -cpu=1 "${simulating[@]}"
+	packages=$(simulating_packages)
+	go test $short_flag -vet=off -timeout $hang_limit -cpu=1 $packages
 	;;
 slow)
 	use_image_flags
-	packages=$(go list ./... | except "$(go list "${simulating[@]}")")
+	packages=$(go list ./... | except "$(simulating_packages)")
 	# Some of these tests wait for real time, and would leave the cores idle.
 	go test $short_flag -vet=off -timeout $hang_limit -p $((2 * $(getconf _NPROCESSORS_ONLN))) $packages
 	;;
