@@ -109,7 +109,7 @@ race)
 	use_image_flags
 	if [ -n "${SHORT:-}" ]; then packages=$(quick_packages); else packages=$(go list ./...); fi
 	# These tests mostly start other programs or repeat whole runs, ten times slower with the detector.
-	packages=$(concurrent <<<"$packages" | grep -vE '/harness/(cmd/|dev/|checker/property$|launch$)')
+	packages=$(concurrent <<<"$packages" | sed -E '\,/harness/(cmd/|dev/|checker/property$|launch$),d')
 	CGO_ENABLED=${2:+1} go test ${2:-} $short_flag -vet=off -timeout 1h $packages
 	;;
 golden)
