@@ -15,7 +15,7 @@ hang_limit=30m
 # slow_packages prints the packages in which a test file marks all tests as slow.
 slow_packages() {
 	{ grep -rlx --include='*_test.go' --exclude-dir=testdata --exclude-dir=results '//cartwheel:test slow' . || true; } |
-		sed 's,/[^/]*$,,; s,^\.,cartwheel,'
+		sed 's,/[^/]*$,,; s,^\.,cartwheel,' | sort
 }
 
 # except PACKAGES copies the packages on its input, but not the given ones.
