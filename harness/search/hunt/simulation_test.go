@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/search/hunt/result"
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/testmark"
 )
 
 // A simulatedHunt applies the rules for the budget, the replays and the decision to a simulated
@@ -325,6 +326,10 @@ func TestSimulatedHuntsOfDistinctBugs(t *testing.T) {
 		{time.Hour, 100 * time.Second, 0, 0.7},
 	} {
 		t.Run(fmt.Sprintf("budget=%v,run=%v,old=%v,new=%v", c.budget, c.runTime, c.old, c.new), func(t *testing.T) {
+			if c.runTime > time.Minute {
+				testmark.Slow(t)
+			}
+
 			hunts := 1000
 			if c.budget == time.Hour {
 				hunts = 200

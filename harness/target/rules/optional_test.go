@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/bridgetest"
+	"cartwheel/internal/testmark"
 )
 
 // exampleWith returns an example client that also lists these functions. edits are pairs of a text
@@ -48,6 +49,9 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"client.py", "client.go", "client.sh"} {
 		t.Run(name, func(t *testing.T) {
+			if name != "client.py" { // it is compiled, or starts processes for each operation
+				testmark.Slow(t)
+			}
 			t.Parallel()
 			functions := slices.DeleteFunc(harness.Optional.Functions(), func(f string) bool {
 				return f == harness.PutIfAbsent // the examples have no conditional writes
