@@ -156,7 +156,7 @@ func simulate(t *testing.T, folder, page string) {
 var tools = map[string]string{
 	"bin/cartwheel":    "true",
 	"bin/cartwheelctl": "true",
-	"-bench":           `test -n "$CARTWHEEL_DOCKER"`,
+	"-bench":           "test -f go.mod", // only a copy of the checkout has the source
 	"kill":             "true",
 	"grpcurl":          "grpcurl -version",
 	"curl":             "curl --help all | grep -e --json",
