@@ -29,5 +29,5 @@ func TestGatewayStorePassesAHunt(t *testing.T) {
 }
 
 func TestGatewayStoreWithoutSyncsFailsAHunt(t *testing.T) {
-	newGatewayProject(t, "SYNC=no").expect(invalid, huntGateway+"--nemesis power=all", "under power in register")
+	newGatewayProject(t, "SYNC=no").expect(invalid, huntGateway+"--nemesis power=all", "INVALID: not-linearizable under power")
 }
