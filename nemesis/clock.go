@@ -233,9 +233,9 @@ func lastProbeBeforeFault(e harness.Evidence) (at time.Duration) {
 // correctClockOffsetRange is the expected offset range of a correct clock.
 func correctClockOffsetRange() (want, most time.Duration) { return 0, 0 }
 
-// verifyOffsets reads the clock of each running node, and verifies that its offset lies in the
-// range that expectedRange returns before and after the reading. It returns how many clocks it
-// could read.
+// verifyOffsets reads the clock of each running node, and verifies that its offset has the
+// direction and at most the size that expectedRange returns before and after the reading. It returns
+// how many clocks it could read.
 func (k *Clock) verifyOffsets(
 	ctx context.Context,
 	e evidenceRecorder,
@@ -260,6 +260,8 @@ func (k *Clock) verifyOffsets(
 			continue
 		}
 
+		// A skew that began late has still taken effect. Checkers rely only on its upper bound.
+		lo, hi = min(lo, 2*clockTolerance), max(hi, -2*clockTolerance)
 		ok := lo-clockTolerance <= got && got <= hi+clockTolerance
 		e.addProbe(when, fmt.Sprintf("%s off by %v, as by %v",
 			n, want.Round(time.Millisecond), got.Round(time.Millisecond)), true, ok)
