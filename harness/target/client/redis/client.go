@@ -124,7 +124,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 		value, err = redis.String(c.call(ctx, "GET", key))
 	}
 
-	if errors.Is(err, redis.ErrNil) || err == nil && value == "" {
+	if errors.Is(err, redis.ErrNil) {
 		return harness.Reading{}, nil
 	}
 	if err != nil {
@@ -138,7 +138,7 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 func encodeItems(reply any, err error) (string, error) {
 	all, err := redis.Strings(reply, err)
 	if err != nil || len(all) == 0 {
-		return "", err
+		return "", cmp.Or(err, redis.ErrNil)
 	}
 	text, err := json.Marshal(map[string][]string{"items": all})
 	return string(text), err
