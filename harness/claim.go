@@ -26,12 +26,15 @@ type ClaimResult struct {
 	Detail string `json:"detail"`
 	// The cases that could have violated the claim. A claim holds only if there was such a case.
 	Checked int `json:"checked,omitempty"`
-	// The cases that could not, by reason.
+	// The cases that could not, by the id of their exemption; see docs/reference/CHECKS.md.
 	Exempt map[string]int `json:"exempt,omitempty"`
+	// It was not checked because of something that may be a violation, or that has not worked. That
+	// makes the run unknown even if the claim is optional.
+	Undecided bool `json:"-"`
 	// It was not checked because the run's own workload, faults or length do not exercise it, as
 	// with availability in a run without faults. That does not affect the verdict.
 	Unexercised bool `json:"unexercised,omitempty"`
-	// For a form of unusual keys or values: whether it could be written and read back before the
+	// For a form of unusual keys or values: whether the store took it before the
 	// load. Nil for other claims, and if that is not known.
 	FormAccepted *bool `json:"form_accepted,omitempty"`
 }

@@ -77,6 +77,8 @@ type DiskFault struct {
 	// Tolerated says that the store claims to survive this Old or Empty disk. The fault then excuses
 	// neither a stale read nor a crash.
 	Tolerated bool `json:"tolerated,omitempty"`
+	// MustStart says that the store claims to start and serve with this damage, which Stays.
+	MustStart bool `json:"must_start,omitempty"`
 
 	// Stopped shuts the node down while Old takes its copy. Otherwise the node is only paused.
 	Stopped bool `json:"stopped,omitempty"`
@@ -152,6 +154,9 @@ func (f DiskFault) Valid() error {
 	}
 	if f.Stays && !f.HarmsFile() {
 		errs = append(errs, errors.New(`"stays" is for damage to files`))
+	}
+	if f.MustStart && !f.Stays {
+		errs = append(errs, errors.New(`"must_start" needs "stays"`))
 	}
 	if f.Stopped && !f.Old {
 		errs = append(errs, errors.New(`"stopped" needs "old"`))

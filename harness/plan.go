@@ -59,6 +59,8 @@ type Terms struct {
 	Availability string `json:"availability,omitempty"`
 	// in a check of redundancy: that claim requires service while any one node is away
 	ToleratesOneAway bool `json:"tolerates_one_away,omitempty"`
+	// a node starts and serves although faults have damaged its files
+	StartsOnDamage bool `json:"starts_on_damage,omitempty"`
 	// data that a replica has returned survives a crash of that node
 	DurableReplicas bool        `json:"durable_replicas,omitempty"`
 	Repair          RepairMode  `json:"repair,omitempty"`
@@ -76,6 +78,8 @@ type Terms struct {
 	LocalQuorum bool `json:"local_quorum,omitempty"`
 
 	Traffic Traffic `json:"traffic,omitzero"`
+	// the forms of unusual keys and values that the store changes on purpose, and so does not get
+	Normalizes []string `json:"normalizes,omitempty"`
 }
 
 // A RepairMode says how the replicas of a store get the writes that they have missed.
@@ -119,7 +123,7 @@ type Traffic struct {
 	Keys   int `json:"keys,omitempty"`   // keys that are in use at the same time
 	// Bytes of each value in the store. The history has only the values' short identities.
 	ValueBytes int `json:"value_bytes,omitempty"`
-	// The store gets keys and values with punctuation, Unicode and the like, as far as it accepts
+	// The store gets keys and values with punctuation, Unicode and the like, unless it refuses
 	// them. The history has the workload's plain ones.
 	UnusualKeys bool `json:"unusual_keys,omitempty"`
 }
@@ -147,6 +151,9 @@ type TimeLimits struct {
 	// how long the store keeps the tombstone of a deleted key; 0: not known
 	Tombstones time.Duration `json:"tombstones,omitempty"`
 }
+
+// DefaultSettle is the time to settle of a third-party store that states none.
+const DefaultSettle = 30 * time.Second
 
 // Where says which store was tested and where it ran, in the terms of the command line.
 type Where struct {

@@ -62,6 +62,8 @@ type Finding struct {
 	// The number of cases, such as reads or keys, that could have violated the guarantee.
 	// The finding's claim has held only if there was such a case.
 	Checked int `json:"checked,omitempty"`
+	// The cases that could not, as in [ClaimResult]. It is not used if Claims is set.
+	Exempt map[string]int `json:"-"`
 	// The finding only describes the run, and checks nothing that the store guarantees.
 	Informational bool `json:"informational,omitempty"`
 	// the properties of the store's consistency model that the checker verifies

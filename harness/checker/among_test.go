@@ -46,6 +46,15 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 			ExceptAfterDiskLoss(OnlyFinalReads(datatype.Contents(false))), harness.Invalid,
 		},
 		{
+			"a key is written after a rewind",
+			strings.Replace(first, "replace", "rewind", 1) + "0 put x a ok at=9s sees=a token=A acks=n1,n2\n" + stale,
+			ExceptKeysOnLostDisks(recency), harness.Invalid,
+		},
+		{
+			"a key was written before a rewind", lost + strings.Replace(first, "replace", "rewind", 1) + stale,
+			ExceptKeysOnLostDisks(recency), harness.Valid,
+		},
+		{
 			"two disks were lost", "0 into s 1 ok\n" + first + next + "1 get s ok holds=\n",
 			ExceptAfterDiskLoss(datatype.Contents(true)), harness.Valid,
 		},
@@ -80,12 +89,13 @@ func TestExpiringContents(t *testing.T) {
 			if f := c.Check(t.Context(), h); f.Verdict != tt.want {
 				t.Errorf("got %s (%s), want %s", f.Verdict, f.Summary, tt.want)
 			}
-			h = append(h, harness.Op{
-				Index: len(h), Time: time.Second, Process: harness.NemesisProcess,
-				Kind: harness.Invoke, F: "inject", Fault: &harness.Fault{Skew: &harness.Skew{}},
-			})
-			if f := c.Check(t.Context(), h); f.Verdict != harness.Valid {
-				t.Errorf("with wrong clocks: %s: %s; want valid", f.Verdict, f.Summary)
+			const skew = "fault f1 inject clock bump nodes=n1\n"
+			if f := c.Check(t.Context(), checkertest.History(t, add+tt.read+"\n"+skew)); f.Verdict != tt.want {
+				t.Errorf("with a later skew: got %s (%s), want %s", f.Verdict, f.Summary, tt.want)
+			}
+			f := c.Check(t.Context(), checkertest.History(t, skew+add+tt.read))
+			if f.Verdict != harness.Valid || !f.Unchecked || f.Exempt["wrong-clock"] != 1 {
+				t.Errorf("with wrong clocks: got %+v, want an unchecked finding with one exempt key", f)
 			}
 		})
 	}

@@ -48,9 +48,9 @@ func Elements() harness.Checker { return withBasicGuarantees(datatype.Elements()
 func Counter() harness.Checker { return withBasicGuarantees(datatype.SiblingCounter()) }
 
 // ExpiringContents checks sets whose elements expire by the nodes' clocks:
-// [datatype.ExpiringContents]. If a clock was skewed, its anomalies are only measured.
+// [datatype.ExpiringContents]. It exempts the keys that were in use after a clock was skewed.
 func ExpiringContents(ttl time.Duration) harness.Checker {
-	return clockSkewExemptChecker{datatype.ExpiringContents(ttl)}
+	return exceptAfterClockSkew(datatype.ExpiringContents(ttl))
 }
 
 // Staleness measures how far registers are from being linearizable: [register.Staleness].

@@ -62,7 +62,8 @@ func indexOfChecker(findings []harness.Finding, checker string) int {
 	return slices.IndexFunc(findings, func(f harness.Finding) bool { return f.Checker == checker })
 }
 
-// KeepAnnounced puts announced findings in the place of those that are undecided.
+// KeepAnnounced puts announced findings in the place of those that are undecided, unless they may
+// follow from what the run has broken.
 func (a *Assessment) KeepAnnounced(announced []harness.Finding, h *batch.History) {
 	for _, f := range announced {
 		i := indexOfChecker(a.Findings, f.Checker)
@@ -70,8 +71,11 @@ func (a *Assessment) KeepAnnounced(announced []harness.Finding, h *batch.History
 			continue
 		}
 
-		a.Findings[i] = f
-		a.explainFindings(a.Findings[i:i+1], h)
-		a.Claims = collectClaims(a.Result, h)
+		kept := []harness.Finding{f}
+		if excuseBreakages(kept, a.breakages, h); kept[0].Verdict == harness.Invalid {
+			a.explainFindings(kept, h)
+			a.Findings[i] = kept[0]
+			a.Claims = a.collectClaims(h)
+		}
 	}
 }

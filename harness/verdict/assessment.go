@@ -31,6 +31,8 @@ type Assessment struct {
 	remarks       []string   // they do not affect the verdict
 	validRemarks  []string   // likewise, and only a valid run has them
 	outline       []harness.Op
+	claimPlan     claimPlan
+	breakages     []breakage
 }
 
 // Assess checks a history. Only that of a whole run must have all phases.
@@ -43,7 +45,7 @@ func Assess(
 
 	h = withoutUnfinishedFinalReads(h)
 	a.outline = h.Outline()
-	outcome, scripted := script.OutcomeOf(a.outline)
+	_, scripted := script.OutcomeOf(a.outline)
 	if scripted {
 		a.Plan.Terms.Guarantee = guaranteeOfScript(p)
 	}
@@ -51,6 +53,8 @@ func Assess(
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
 		w.Checkers = withRedundancyChecker(script.WithChecker(w.Checkers, a.outline), p)
 	}
+
+	a.claimPlan, a.breakages = planClaims(p, w, scripted), breakagesOf(a.Result, a.outline)
 
 	removals := crash.Removals(a.outline)
 	a.doubts.Add(doubt.ContainerRemoved, describeRemovals(removals)...)
@@ -61,16 +65,14 @@ func Assess(
 		a.Findings = runCheckers(ctx, PassPlanToCheckers(w.Checkers, p), h, budget)
 		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
 		if scripted {
-			excuseIdleCheckers(a.Findings)
-			excuseExcessDiskLoss(a.Findings, outcome, p)
+			markIdleCheckersUnchecked(a.Findings)
 		}
-		excuseEffectsOfRemovals(a.Findings, removals, h)
-		excuseLossOfAllCopies(a.Result)
-		excuseEffectsOfFailedFaults(a.Result, h)
+		excuseBreakages(a.Findings, a.breakages, h)
 		markDuplicates(a.Findings)
 		a.explainFindings(a.Findings, h)
-		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)
 		a.Findings = withOtherKeyFirst(a.Findings)
+		a.addProbeFinding()
+		a.Claims, a.questions = a.collectClaims(h), answers.Doubts(a.Findings, a.outline)
 	}
 
 	if len(w.Checkers) == 0 {
@@ -81,7 +83,7 @@ func Assess(
 	}
 	a.assessCoverage(w.Events, h)
 	if scripted {
-		a.excuseUnexercised()
+		a.listMissingEventsAsUnexercised()
 	} else if isWholeRun && !redundancy.IsEpisode(p.Episode) { // its faults end as soon as the store serves
 		a.validRemarks = shortFaultRemarks(a.Result)
 	}
@@ -178,7 +180,7 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.doubts = append(a.doubts, eventDoubts...)
 	a.doubts.Add(doubt.UncheckedClaim, uncheckedClaimDoubts(a.Result)...)
 
-	a.remarks = slices.Concat(mixed, unseen, untested, lowRateRemarks(a.Result), disklessRemarks(a.Result))
+	a.remarks = slices.Concat(mixed, unseen, untested, lowRateRemarks(a.Result), disklessRemarks(a.Plan, a.outline))
 }
 
 // AddTrouble adds a reason why the run did not finish normally.

@@ -2,13 +2,13 @@ package verdict
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finalstate"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/label"
 	"cartwheel/harness/finding/story"
@@ -16,63 +16,35 @@ import (
 	"cartwheel/harness/history/field"
 )
 
-// collectClaims returns the claims of a run: those of its findings, and those that its target
-// recorded. No claim holds without a count of the cases that could have violated it.
-func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
-	var recorded []harness.ClaimResult
-	for _, op := range h.Shared() {
-		if op.Process == harness.FinalProcess && op.F == harness.EndOp && len(op.Result) > 0 {
-			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
-		}
-	}
-
-	all := claimsOfAllFindings(res)
-	for _, c := range recorded {
-		all = append(all, decideRecordedClaim(c, res, h)...)
-	}
-
-	terms := res.Plan.Terms
-	if terms.Repair == harness.RepairNever && slices.Contains(property.OfModel(terms.Model), property.Convergence) {
-		all = append(all, claim.NotClaimed(string(property.Convergence)))
-	}
-
-	for i, c := range all {
-		if c.Outcome == harness.ClaimHeld && c.Checked == 0 {
-			all[i].Outcome = harness.ClaimNotChecked
-			all[i].Detail = "nothing in the run could have violated it: raise --time"
-		}
-		// An episode ends with its faults, so they may excuse all its cases whatever the store does.
-		if res.Plan.Episode != "" && (len(c.Exempt) > 0 || c.Name == finalstate.UndisturbedConvergence) {
-			all[i].Unexercised = all[i].Outcome == harness.ClaimNotChecked
-		}
-	}
-	return all
+// collectClaims returns the claims of a run: those of its findings, those that its target has
+// recorded, and those that only its plan has.
+func (a *Assessment) collectClaims(h *batch.History) []harness.ClaimResult {
+	return a.claimPlan.complete(
+		slices.Concat(claimsOfAllFindings(a.Result), a.claimsOfSeveralFindings(h), a.claimsOfForms()))
 }
 
-// decideRecordedClaim returns the result of a claim that the target has recorded. The target knows
-// only that the run has used a feature, which it records as held. The findings decide the outcome.
-func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.History) []harness.ClaimResult {
+// claimsOfSeveralFindings returns the claims that no single checker decides.
+func (a *Assessment) claimsOfSeveralFindings(h *batch.History) (all []harness.ClaimResult) {
 	findings := func(keep func(harness.Finding) bool) []harness.Finding {
-		return slices.DeleteFunc(slices.Clone(res.Findings), func(f harness.Finding) bool { return !keep(f) })
+		return slices.DeleteFunc(slices.Clone(a.Findings), func(f harness.Finding) bool { return !keep(f) })
 	}
-	switch {
-	case c.Outcome != harness.ClaimHeld:
-	case c.Name == property.FieldMergeClaim:
-		c = property.FieldMergeResult(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
-			return !slices.Contains(wholeRunCheckers, f.Checker) &&
-				cmp.Or(f.Workload, res.Plan.Workload) == field.Workload
-		}))
-	case c.Name == property.ListingsClaim:
-		c = combinedClaim(c.Name, findings(func(f harness.Finding) bool {
-			return label.OwnChecker(f) == c.Name
-		}))
-	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
-		return f.Verdict != harness.Valid
-	}):
-		// A form of keys may or may not have caused the run's failure, so the claim gets no result.
-		return nil
+
+	if a.claimPlan.exercises(property.FieldMergeClaim) {
+		all = append(all, property.FieldMergeResult(a.Plan.Terms, h, findings(func(f harness.Finding) bool {
+			return !slices.Contains(wholeRunCheckers, f.Checker) && cmp.Or(f.Workload, a.Plan.Workload) == field.Workload
+		})))
 	}
-	return []harness.ClaimResult{c}
+	if a.claimPlan.exercises(crash.StartsOnDamageClaim) {
+		all = append(all, crash.StartsOnDamageResult(a.outline, findings(func(f harness.Finding) bool {
+			return f.Checker == crash.Name || label.OwnChecker(f) == "liveness"
+		})))
+	}
+	if a.claimPlan.exercises(property.ListingsClaim) {
+		all = append(all, combinedClaim(property.ListingsClaim, findings(func(f harness.Finding) bool {
+			return label.OwnChecker(f) == property.ListingsClaim
+		})))
+	}
+	return all
 }
 
 // combinedClaim returns one result for the findings of a checker in several workloads.
@@ -88,8 +60,6 @@ func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult 
 		}
 	}
 
-	// The finding already makes the run unknown, so the claim need not do so again.
-	c.Unexercised = c.Outcome == harness.ClaimNotChecked
 	c.Detail = cmp.Or(c.Detail, "checked "+story.Count(c.Checked, "case", "cases"))
 	return c
 }
@@ -100,6 +70,10 @@ var wholeRunCheckers = []string{"availability", "crashes", "earlier", "liveness"
 // claimsOfAllFindings returns the claims of a run's findings.
 func claimsOfAllFindings(res harness.Result) (all []harness.ClaimResult) {
 	for _, f := range res.Findings {
+		if f.Checker == script.Function { // the expectations of a script are no claim of the store
+			continue
+		}
+
 		// A user's own checker need not count its cases, and may object to any operation.
 		if f.Checked == 0 && len(f.Properties) == 0 && !f.Unchecked {
 			f.Checked = res.Stats.OK + res.Stats.Fail + res.Stats.Info
@@ -132,34 +106,35 @@ func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimRe
 		Outcome: harness.ClaimNotChecked,
 		Detail:  label.FindingSummary(f),
 		Checked: f.Checked,
+		Exempt:  f.Exempt,
 	}
 
 	switch {
 	case f.Verdict == harness.Invalid:
 		c.Outcome = harness.ClaimViolated
 	case f.Verdict != harness.Valid:
+		c.Undecided = true
 	case !f.Unchecked:
 		c.Outcome = harness.ClaimHeld
-	case len(f.Properties) == 0: // the claim is not part of the consistency model
-		c.Unexercised = true
-	case isVerifiedByOthers(f, all):
+	case len(f.Properties) > 0 && isVerifiedByOthers(f, all):
 		return nil
 	}
 	return []harness.ClaimResult{c}
 }
 
 // claimsListedByChecker returns the claims that a checker has listed itself. If the checker's
-// verdict is unknown, none of its claims counts as violated. They count as held only if the checker
-// names another claim as the one that it could not check.
+// verdict is unknown, none of its claims counts as violated. All are undecided, unless the checker
+// names those that are.
 func claimsListedByChecker(f harness.Finding) []harness.ClaimResult {
 	claims := slices.Clone(f.Claims)
 	if f.Verdict != harness.Unknown {
 		return claims
 	}
-	explained := slices.ContainsFunc(claims, harness.ClaimResult.Missed)
+	explained := slices.ContainsFunc(claims, func(c harness.ClaimResult) bool { return c.Undecided })
 	for i, c := range claims {
-		if c.Outcome == harness.ClaimViolated || c.Outcome == harness.ClaimHeld && !explained {
-			claims[i] = claim.NotChecked(c.Name, label.FindingSummary(f))
+		if c.Outcome == harness.ClaimViolated || !explained {
+			claims[i] = claim.Undecided(c.Name, label.FindingSummary(f))
+			claims[i].Exempt = c.Exempt
 		}
 	}
 	return claims

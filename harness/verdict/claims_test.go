@@ -14,7 +14,8 @@ func TestNoClaimHoldsWithoutACount(t *testing.T) {
 			{Verdict: harness.Valid, Properties: []string{"derived"}, Checked: cases},
 			{Verdict: harness.Valid, Claims: []harness.ClaimResult{listed}},
 		}}
-		got := collectClaims(res, batch.Of(nil))
+		a := Assessment{Result: res, claimPlan: planClaims(res.Plan, harness.Workload{}, false)}
+		got := a.collectClaims(batch.Of(nil))
 		if len(got) != 2 || got[0].Missed() != (cases == 0) || got[1].Missed() != (cases == 0) {
 			t.Errorf("with %d cases: got %+v; want 2 claims, missed: %t", cases, got, cases == 0)
 		}

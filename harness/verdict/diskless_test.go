@@ -8,16 +8,17 @@ import (
 )
 
 func TestDisklessRemarksNameTheKilledNodes(t *testing.T) {
-	kill := func(n harness.NodeID, diskless bool) harness.FaultRecord {
-		return harness.FaultRecord{Fault: harness.Fault{Kind: "kill", Nodes: []harness.NodeID{n}, Diskless: diskless}}
+	kill := func(id string, n harness.NodeID, diskless bool) harness.Op {
+		f := harness.Fault{ID: id, Kind: "kill", Nodes: []harness.NodeID{n}, Diskless: diskless}
+		return harness.Op{Process: harness.NemesisProcess, Kind: harness.Invoke, Fault: &f}
 	}
 
-	for want, faults := range map[string][]harness.FaultRecord{
-		"":                   {kill("n1", false), kill("n2", false)},
-		"only n2 was killed": {kill("n2", true), kill("n2", true)},
+	for want, h := range map[string][]harness.Op{
+		"":                   {kill("f1", "n1", false), kill("f2", "n2", false)},
+		"only n2 was killed": {kill("f1", "n2", true), kill("f2", "n2", true)},
 	} {
-		res := harness.Result{Plan: harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}, Faults: faults}
-		if got := strings.Join(disklessRemarks(res), ""); !strings.Contains(got, want) || (got == "") != (want == "") {
+		got := strings.Join(disklessRemarks(harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}, h), "")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -38,7 +38,7 @@ func TestFailedFaultExcusesOnlyWhatItMayHaveCaused(t *testing.T) {
 		"a loss on any other node": {invalidFinding("lasting", "lost-write", before, afterElsewhere), harness.Unknown},
 	} {
 		res := harness.Result{Faults: []harness.FaultRecord{failed}, Findings: []harness.Finding{c.found}}
-		if excuseEffectsOfFailedFaults(res, h); res.Findings[0].Verdict != c.want {
+		if excuseBreakages(res.Findings, breakagesOf(res, nil), h); res.Findings[0].Verdict != c.want {
 			t.Errorf("%s: got %s, want %s", name, res.Findings[0].Verdict, c.want)
 		}
 	}
@@ -63,7 +63,8 @@ func TestRemovalExcusesWhatWasNotProvedBeforeIt(t *testing.T) {
 		},
 	} {
 		res := harness.Result{Findings: []harness.Finding{c.found}}
-		excuseEffectsOfRemovals(res.Findings, []crash.Incident{{Type: crash.Removal, At: 5 * time.Second}}, h)
+		removal := crash.IncidentLines("n3", crash.Incident{Type: crash.Removal, At: 5 * time.Second})
+		excuseBreakages(res.Findings, breakagesOf(res, removal), h)
 		if got := Presume(res).Findings[0].Verdict; got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
@@ -84,12 +85,30 @@ func TestLossOfAllCopiesExcusesLostWrites(t *testing.T) {
 	} {
 		res := harness.Result{
 			Plan:     harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}},
-			Faults:   []harness.FaultRecord{{Fault: harness.Fault{Kind: "kill", Nodes: c.killed, Diskless: true}}},
 			Findings: []harness.Finding{invalidFinding("lasting", c.kind)},
 		}
 		res.Plan.Terms.Replication.N = c.copies
-		if excuseLossOfAllCopies(res); res.Findings[0].Verdict != c.want {
+		kill := []harness.Op{
+			{Process: harness.NemesisProcess, Fault: &harness.Fault{Kind: "kill", Nodes: c.killed, Diskless: true}},
+		}
+		if excuseBreakages(res.Findings, breakagesOf(res, kill), batch.Of(nil)); res.Findings[0].Verdict != c.want {
 			t.Errorf("%s: got %s, want %s", name, res.Findings[0].Verdict, c.want)
+		}
+	}
+}
+
+func TestAnnouncedViolationStandsOnlyIfItPrecedesAFailedFault(t *testing.T) {
+	h := batch.Of(checkertest.History(t, `0 get x at=1s node=n1 ok
+		0 get x at=6s node=n1 ok`))
+	for line, want := range map[int]harness.Verdict{1: harness.Invalid, 3: harness.Unknown} {
+		a := Assessment{Result: harness.Result{
+			Faults:   []harness.FaultRecord{{Evidence: harness.Evidence{FailedAt: 5 * time.Second}}},
+			Findings: []harness.Finding{{Checker: "recency", Verdict: harness.Unknown}},
+		}}
+		a.breakages = breakagesOf(a.Result, nil)
+
+		if a.KeepAnnounced([]harness.Finding{invalidFinding("recency", "stale-read", line)}, h); a.Decide().Verdict != want {
+			t.Errorf("line %d: got %s, want %s", line, a.Decide().Verdict, want)
 		}
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/label"
@@ -24,8 +23,8 @@ func guaranteeOfScript(p harness.Plan) string {
 	return p.Terms.Guarantee
 }
 
-// excuseIdleCheckers marks the findings that are unknown only for a lack of requests as unchecked.
-func excuseIdleCheckers(findings []harness.Finding) {
+// markIdleCheckersUnchecked takes the findings that are unknown only for a lack of requests.
+func markIdleCheckersUnchecked(findings []harness.Finding) {
 	for i, f := range findings {
 		if f.Verdict == harness.Unknown && (f.Doubt == doubt.NothingToCheck || f.Doubt == doubt.TooFewOperations) {
 			f.Verdict, f.Doubt, f.Unchecked, f.Summary = harness.Valid, "", true, notInScript
@@ -42,21 +41,13 @@ func unmetExpectationReasons(p harness.Plan, f harness.Finding) []string {
 	}
 }
 
-// excuseUnexercised lists the missed claims and the missing events as unexercised. A checker that
-// is undecided still makes the run unknown.
-func (a *Assessment) excuseUnexercised() {
-	// The expectations of a script are no claim of the store.
-	a.Claims = slices.DeleteFunc(a.Claims, func(c harness.ClaimResult) bool { return c.Checker == script.Function })
-	for i, c := range a.Claims {
-		a.Claims[i].Unexercised = c.Outcome == harness.ClaimNotChecked
-	}
+// listMissingEventsAsUnexercised lets a script do without the events that its workload requires.
+func (a *Assessment) listMissingEventsAsUnexercised() {
 	for _, event := range a.Missing {
 		a.Claims = append(a.Claims, claim.NotExercised(event, notInScript))
 	}
 
 	a.Missing = nil
 	a.Events = slices.DeleteFunc(a.Events, func(e harness.EventRecord) bool { return e.Count == 0 })
-	a.doubts = slices.DeleteFunc(a.doubts, func(d harness.Doubt) bool {
-		return d.Kind == doubt.MissingEvent || d.Kind == doubt.UncheckedClaim
-	})
+	a.doubts = slices.DeleteFunc(a.doubts, func(d harness.Doubt) bool { return d.Kind == doubt.MissingEvent })
 }

@@ -1,6 +1,7 @@
 package verdict
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 	"time"
@@ -22,7 +23,9 @@ func TestLostWriteProvesNothingAfterTooManyLostDisks(t *testing.T) {
 		{harness.Plan{}, "three disks", harness.Invalid}, // its checkers excuse what those disks held
 	} {
 		findings := []harness.Finding{{Checker: "durability", Verdict: harness.Invalid}}
-		excuseExcessDiskLoss(findings, script.Outcome{ExcessDiskLoss: test.excess}, test.plan)
+		outcome := harness.Op{Process: harness.FinalProcess, F: script.Function, Kind: harness.OK}
+		outcome.Result, _ = json.Marshal(script.Outcome{ExcessDiskLoss: test.excess})
+		excuseBreakages(findings, breakagesOf(harness.Result{Plan: test.plan}, []harness.Op{outcome}), batch.Of(nil))
 
 		got := findings[0]
 		if got.Verdict != test.want || got.Verdict == harness.Unknown && !strings.Contains(got.Summary, test.excess) {

@@ -124,7 +124,7 @@ func validRunReasons(res harness.Result) []string {
 	}
 
 	for _, c := range res.Claims {
-		f, ofChecker := byChecker[c.Checker]
+		f := byChecker[c.Checker]
 		// Properties is empty for guarantees that need no claim, such as not crashing.
 		names := f.Properties
 		if f.Claims != nil {
@@ -137,7 +137,7 @@ func validRunReasons(res harness.Result) []string {
 			}
 		case c.Outcome == harness.ClaimNotClaimed:
 			unclaimed = append(unclaimed, c.Name)
-		case len(names) > 0 || !ofChecker:
+		default:
 			unchecked = append(unchecked, label.Claim(c))
 			ofModel := len(f.Properties) > 0 && c.Name != string(property.NoStaleReadsInZone) &&
 				c.Name != finalstate.UndisturbedConvergence

@@ -16,6 +16,7 @@ type LostPut struct {
 
 // IsBuried reports whether an older delete appears to have won over the put. After a crash, that
 // delete may simply be the last write that reached the disk.
-func (p LostPut) IsBuried(faults []timeline.Window) bool {
-	return p.FollowsDelete && p.EndsEmpty && (p.SkewExplains || !timeline.MayLose(faults, p.Sent))
+func (p LostPut) IsBuried(faults timeline.Faults) bool {
+	return p.FollowsDelete && p.EndsEmpty &&
+		(p.SkewExplains || !faults.Losing(timeline.LosesMemory).Spans().Overlap(p.Sent, timeline.Forever))
 }

@@ -11,9 +11,6 @@ import (
 // namedFaultsMax is how many faults an anomaly names during a write, and how many after it.
 const namedFaultsMax = 3
 
-// ReplicationTime is how long a store is assumed to need to copy a write to its other replicas.
-const ReplicationTime = 2 * time.Second
-
 // A LostWriteTimes has the times of a lost write.
 type LostWriteTimes struct {
 	Sent, Acked time.Duration
@@ -82,7 +79,7 @@ func (l LostWriteTimes) selectSuspects(faults []timeline.Window) (named, lateDel
 // should have reached its replicas, and had ended when a read missed the write.
 func (l LostWriteTimes) isLateDelay(w timeline.Window, replicatingFrom time.Duration) bool {
 	onlyDelays := w.Fault.Shape != nil || w.Fault.Does(harness.BlocksLinks|harness.FreezesNodes|harness.HoldsThread)
-	return onlyDelays && earliestEffect(w)-ReplicationTime > replicatingFrom && w.To < l.MissedAt
+	return onlyDelays && earliestEffect(w)-timeline.ReplicationTime > replicatingFrom && w.To < l.MissedAt
 }
 
 // mayHoldUpCoordinator is false for a partition that left all links of the write's coordinator open.

@@ -59,4 +59,4 @@ func SetNearAndLaterFaults(
 }
 
 // DestroysData reports whether a fault can undo writes that were acknowledged long before it.
-func DestroysData(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
+func DestroysData(f harness.Fault) bool { return timeline.LossOf(f) >= timeline.LosesUnsynced }

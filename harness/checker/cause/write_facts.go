@@ -137,7 +137,7 @@ func (x *writeIndex) factsOf(w write) (facts []fact) {
 		case f.Stays() && slices.Contains(owners, f.Spare):
 			add("belongs to "+string(f.Spare)+", which had just joined", f.ID)
 		case f.Does(harness.KillsNodes) && slices.Contains(f.Nodes, w.coordinator) &&
-			w.acked <= v.From && v.Begun <= w.acked+ReplicationTime:
+			w.acked <= v.From && v.Begun <= w.acked+timeline.ReplicationTime:
 			add("went through a node that was killed right afterwards", f.ID)
 		case w.previous.acked > 0 && v.Overlaps(w.previous.acked, w.previous.acked) &&
 			KeepsWriteFrom(f, w.previous.coordinator, w.coordinator):

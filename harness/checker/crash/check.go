@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
@@ -59,14 +60,14 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("%v", err)
 	}
 
-	t := incidentContext{timeline.Attempts(h), incidents, nodestate.FromHistory(h), forever}
-	if i := slices.IndexFunc(incidents, func(in Incident) bool { return in.Type == Removal }); i >= 0 {
-		t.firstRemoval = incidents[i].At
-	}
-
+	t := incidentContext{timeline.Attempts(h), incidents, nodestate.FromHistory(h)}
 	var violations, warnings []crashEvent
 	explained := 0
 	for _, e := range t.crashEvents() {
+		if e.excuse.id != "" {
+			f.Exempt = claim.SumOfExemptions(f.Exempt, map[string]int{string(e.excuse.id): 1})
+		}
+
 		switch {
 		case e.kind != "" && e.excuse.why == "":
 			violations = append(violations, e)

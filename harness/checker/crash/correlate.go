@@ -15,7 +15,7 @@ type crashEvent struct {
 	Incident
 	kind   string    // the kind of anomaly; empty if the event is at most a warning
 	exit   *Incident // the exit that followed the report, if any
-	excuse exemption
+	excuse excuse
 }
 
 // crashEvents turns the incidents into events, in the order of time. It joins each exit with the
@@ -31,7 +31,7 @@ func (t incidentContext) crashEvents() (all []crashEvent) {
 			Fatal: Crash, Sanitizer: SanitizerReport, OOM: OOMKill, Exception: "",
 		}[in.Type]
 		if known {
-			all = append(all, crashEvent{Incident: in, kind: kind, excuse: t.findExemption(in)})
+			all = append(all, crashEvent{Incident: in, kind: kind, excuse: t.findExcuse(in)})
 		} else if in.Type == Exit {
 			exits = append(exits, in)
 		} else if in.Type == ChildExit {
@@ -42,17 +42,17 @@ func (t incidentContext) crashEvents() (all []crashEvent) {
 	}
 
 	for _, exit := range exits {
-		e := crashEvent{Incident: exit, kind: UnexplainedExit, excuse: t.findExemption(exit)}
+		e := crashEvent{Incident: exit, kind: UnexplainedExit, excuse: t.findExcuse(exit)}
 		if e.excuse.why == "" {
 			if c := t.causeOfExit(exit, all); c != nil {
 				c.exit, c.kind = &exit, cmp.Or(c.kind, Crash)
 				if c.Type == Exception && exit.At-exit.Lag < 0 {
 					// Before the load, a node may exit because its peers are not up yet.
-					c.excuse = exemption{t.doubtAboutExit(exit), true}
+					c.excuse = excuse{why: t.doubtAboutExit(exit), warn: true}
 				}
 				continue
 			}
-			e.excuse = exemption{t.doubtAboutExit(exit), true}
+			e.excuse = excuse{why: t.doubtAboutExit(exit), warn: true}
 		}
 		e.Site = describeExit(exit)
 		all = append(all, e)

@@ -99,6 +99,9 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	switch {
 	case restarted != "":
 		addSentence("%s", restarted)
+	case t.nodes[e.Node].MustStart:
+		addSentence("%s had changed the files of %s, but the target file claims damage.starts.",
+			t.nodes[e.Node].DamagedBy, e.Node)
 	case e.Type == Exit:
 		addSentence("No fault was stopping %s, damaging its disk or removing it from the cluster.", e.Node)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/history/timeline"
 )
 
@@ -40,18 +41,18 @@ func (in Incident) isWithin(from, to time.Duration) bool {
 	return in.At >= from && in.At-in.Lag <= to
 }
 
-// An exemption says why an incident is no violation.
-type exemption struct {
-	why  string // continues "n1 exited ..."; empty: there is no excuse
-	warn bool   // the incident is still reported as a warning
+// An excuse says why an incident is no violation.
+type excuse struct {
+	id   exemption.ID // empty if there is only a doubt
+	why  string       // continues "n1 exited ..."; empty: there is no excuse
+	warn bool         // the incident is still reported as a warning
 }
 
 // An incidentContext holds the parts of a history that may explain an incident.
 type incidentContext struct {
-	faults       []timeline.Window
-	incidents    []Incident
-	nodes        nodestate.States
-	firstRemoval time.Duration // of a container; forever if there was none
+	faults    []timeline.Window
+	incidents []Incident
+	nodes     nodestate.States
 }
 
 // hasIncidentOnNode reports whether the node of the given incident has another incident that is of
@@ -62,14 +63,10 @@ func (t incidentContext) hasIncidentOnNode(incident Incident, typ Type, match fu
 	})
 }
 
-// findExemption returns why an incident is no violation, or the zero value if there is no reason.
-// The usual reason is a fault that is meant to end the process, or under which a correct store may
-// exit. An exit that the store has announced, a deleted pod and a removed container are excuses too.
-func (t incidentContext) findExemption(in Incident) (found exemption) {
-	if t.firstRemoval <= in.At {
-		return exemption{"after a container was removed from outside the run", true}
-	}
-
+// findExcuse returns why an incident is no violation, or the zero value if there is no reason. The
+// usual reason is a fault that is meant to end the process, or under which a correct store may exit.
+// An exit that the store has announced and a deleted pod are excuses too.
+func (t incidentContext) findExcuse(in Incident) (found excuse) {
 	// Only a fault that was stopping the process excuses a sanitizer's report or an OOM kill.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.isCrash()
@@ -84,15 +81,19 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 		switch {
 		case f.Name == EvictionFaultName: // an eviction explains only an exit that is marked as Deleted
 		case hit && f.Does(harness.KillsNodes) && t.killExplains(w, in):
-			return exemption{"while " + f.ID + " stopped it", crashed || defect}
+			return excuse{exemption.StoppedNode, "while " + f.ID + " stopped it", crashed || defect}
 		case defect, crashed && f.Disk != nil && f.Disk.Tolerated:
+		case hit && f.Disk != nil && f.Disk.MustStart:
+			if t.wasStoppedForDamage(w, in) {
+				return excuse{id: exemption.StoppedNode, why: "while " + f.ID + " stopped it"}
+			}
 		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) &&
 			!t.isFailedRecoveryAfterHeal(w, in):
-			return exemption{"on the faulty disk of " + f.ID, crashed && f.RewindsDisk()}
+			return excuse{exemption.FaultyDisk, "on the faulty disk of " + f.ID, crashed && f.RewindsDisk()}
 		case f.Does(harness.ChangesMembers) && (hit || f.Spare == in.Node) && in.isWithin(w.Begun, until):
-			found = exemption{"while " + f.ID + " changed its membership", crashed}
+			found = excuse{exemption.ChangedMembers, "while " + f.ID + " changed its membership", crashed}
 		case f.Does(harness.RunsUserCode) && in.isWithin(w.Begun, until) && found.why == "":
-			found = exemption{"during " + f.ID + ", whose effects are not known", crashed}
+			found = excuse{exemption.UserFault, "during " + f.ID + ", whose effects are not known", crashed}
 		}
 	}
 
@@ -101,14 +102,27 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 			in.Type == ChildExit && in.precedes(a, reportSpan)
 	}
 	if found.why == "" && !defect && t.hasIncidentOnNode(in, AnnouncedExit, announced) {
-		return exemption{why: "as it had announced"}
+		return excuse{id: exemption.AnnouncedExit, why: "as it had announced"}
 	}
 
 	dying := func(report Incident) bool { return t.precedesWithoutRestart(report, in, reportToExitMax) }
 	if found.why == "" && in.Deleted && !crashed && !t.hasIncidentOnNode(in, Fatal, dying) {
-		return exemption{"because its pod was deleted or evicted from outside the run", true}
+		return excuse{exemption.RemovedNode, "because its pod was deleted or evicted from outside the run", true}
 	}
 	return found
+}
+
+// wasStoppedForDamage reports whether an incident is an exit by which the fault w has stopped the node
+// to change its files. If the status is not known, only the first exit counts.
+func (t incidentContext) wasStoppedForDamage(w timeline.Window, in Incident) bool {
+	if in.Type != Exit || in.isCrash() || !in.isWithin(w.Begun, healEnd(w)) {
+		return false
+	}
+
+	isEarlier := func(e Incident) bool { return w.Begun <= e.At && e.At < in.At }
+	mayBeFirstStop := in.Status == "" && w.Fault.Disk.AtRest() || w.Fault.Disk.Stopped
+	return in.Status == killedStatus || mayBeFirstStop && !t.hasIncidentOnNode(in, Exit, isEarlier) ||
+		in.Status == "" && w.Fault.Disk.RestoresCopy()
 }
 
 // isFailedRecoveryAfterHeal reports whether the process of an incident was started after the heal

@@ -55,7 +55,7 @@ func (t incidentContext) precedesWithoutRestart(in, later Incident, d time.Durat
 // process, unless a log has reported the failure. Only a death by a signal is a crash, because
 // helpers and workers may exit with any status.
 func (t incidentContext) unloggedChildExitEvent(in Incident) (e crashEvent, ok bool) {
-	reported := func(r Incident) bool { return t.mayExplainExit(r, in) && t.findExemption(r).why == "" }
+	reported := func(r Incident) bool { return t.mayExplainExit(r, in) && t.findExcuse(r).why == "" }
 	if t.hasIncidentOnNode(in, Fatal, reported) || t.hasIncidentOnNode(in, Sanitizer, reported) {
 		return e, false
 	}
@@ -63,7 +63,7 @@ func (t incidentContext) unloggedChildExitEvent(in Incident) (e crashEvent, ok b
 	if in.isByCrashSignal() {
 		e.kind = Crash
 	}
-	e.Incident, e.excuse = in, t.findExemption(in)
+	e.Incident, e.excuse = in, t.findExcuse(in)
 	return e, true
 }
 
@@ -99,7 +99,7 @@ func (t incidentContext) survivedFatalReports() map[int]bool {
 func (t incidentContext) hasExitNearReport(report Incident) bool {
 	return slices.ContainsFunc(t.incidents, func(end Incident) bool {
 		return (end.Type == Exit || end.Type == ChildExit) && end.Node == report.Node &&
-			t.mayExplainExit(report, end) && (t.findExemption(end).why == "" ||
+			t.mayExplainExit(report, end) && (t.findExcuse(end).why == "" ||
 			end.Status != killedStatus && end.Status != "status 0" && report.precedes(end, reportSpan))
 	})
 }

@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
-	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 )
 
@@ -132,7 +132,7 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 		const why = "a fault or an error may have affected every written key: also run with --nemesis none"
 		return harness.Finding{
 			Verdict: harness.Valid, Unchecked: true, Summary: why, Figures: figures,
-			Claims: []harness.ClaimResult{claim.NotChecked(UndisturbedConvergence, why)},
+			Exempt: map[string]int{string(exemption.NoRepair): c.exempt},
 		}
 	}
 	if c.NeverRepairs {
@@ -166,12 +166,11 @@ func (c *ConvergenceCheck[R, W]) Finding(loadEnd func() time.Duration) harness.F
 	case f.Verdict == harness.Valid && c.differOtherwise > 0:
 		f.Summary = "the nodes differ on " + story.Count(c.differOtherwise, "key", "keys") +
 			" with a lost write or a resurrected value"
-		f.Unchecked, f.Claims = true, []harness.ClaimResult{claim.NotExercised(ClaimName(!c.NeverRepairs), f.Summary)}
+		f.Unchecked = true
 	case f.Unchecked && c.answeredBySeveral > 0:
 		f.Summary = "no key was written"
 	case f.Unchecked:
 		f.Summary = SingleNodeReason
-		f.Claims = []harness.ClaimResult{claim.NotExercised(ClaimName(!c.NeverRepairs), SingleNodeReason)}
 	}
 	return f
 }

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness"
-	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/history/timeline"
 )
 
@@ -24,19 +22,11 @@ func ClaimName(repairs bool) string {
 // UndisturbedFigure is the figure that counts the undisturbed keys which have not converged.
 const UndisturbedFigure = "unconverged_undisturbed_keys"
 
-// mayRemoveCopies are the effects after which a node may lack writes that it had long before. Even a
-// restart may do that, because a store need not have a disk.
-const mayRemoveCopies = harness.KillsNodes | harness.MayRestart | harness.DropsUnsynced | harness.ImpairsDisk |
-	harness.ChangesMembers | harness.RunsTask | harness.RunsUserCode
-
 // MayBePartial reports whether an error or a fault may have left a write on only some replicas. acked
 // is [timeline.Forever] for an indeterminate write. A fault has effects until recoveryTime after its
 // heal.
-func MayBePartial(sent, acked, recoveryTime time.Duration, faults []timeline.Window) bool {
-	return acked == timeline.Forever || slices.ContainsFunc(faults, func(w timeline.Window) bool {
-		return sent-recoveryTime <= w.Healed &&
-			(acked+cause.ReplicationTime >= w.Begun || w.Fault.Does(mayRemoveCopies))
-	})
+func MayBePartial(sent, acked, recoveryTime time.Duration, faults timeline.Faults) bool {
+	return acked == timeline.Forever || faults.MayHaveMissedReplica(sent, acked, recoveryTime, timeline.MayTakeAnyCopy)
 }
 
 // MustConverge reports whether the store claims that the nodes agree on the key in the end.

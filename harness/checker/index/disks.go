@@ -10,7 +10,6 @@ import (
 
 // A lostDisk records a fault that permanently destroyed data on some nodes.
 type lostDisk struct {
-	fault string // ID of the fault
 	nodes []harness.NodeID
 	until time.Duration // latest time at which the data was lost
 	// partial is set if only some files were damaged. The other owners can restore their contents.
@@ -18,63 +17,58 @@ type lostDisk struct {
 	// whileRunning is set if the node went on writing to a damaged file. No record of the disks
 	// shows those writes, because they cannot be read.
 	whileRunning bool
-	// mayBeFenced is set if the node went on with an old or an empty disk. If it may hold deleted
-	// values, that disk is discarded with the writes since the fault, at the latest by the harness.
-	mayBeFenced bool
 	// repairBlockedFrom is the earliest time at which another kind of fault may have prevented that
 	// repair.
 	repairBlockedFrom time.Duration
 }
 
-// destructiveActionByLoss maps each type of disk loss to the fault action that destroys the data.
-var destructiveActionByLoss = map[harness.DiskLoss]string{
-	harness.LostAtInject: timeline.Inject, harness.LostAtHeal: timeline.Heal,
-}
-
 // lostDisks lists the disks on which faults destroyed data. A fault that failed midway counts too,
 // since it may already have done the damage.
 func lostDisks(h []harness.Op) (out []lostDisk) {
-	for _, op := range h {
-		if op.Process != harness.NemesisProcess || op.Fault == nil {
-			continue
-		}
-		if during, loses := destructiveActionByLoss[op.Fault.DiskLoss()]; !loses || op.Action != during {
-			continue
-		}
-		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile() && !op.Fault.Disk.ReplacesData()
-		if op.Kind == harness.Invoke {
-			out = append(out, lostDisk{
-				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,
-				whileRunning: damaged && !op.Fault.Disk.AtRest(),
-				mayBeFenced:  op.Fault.Disk != nil && (op.Fault.Disk.RestoresCopy() || op.Fault.Disk.Empty),
-				until:        timeline.Forever, repairBlockedFrom: timeline.Forever,
-			})
-		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
-			return d.fault == op.Fault.ID
-		}); i >= 0 {
-			out[i].until = op.Time
-		}
-	}
-
-	if len(out) == 0 {
+	losses := timeline.Attempts(h).Losing(timeline.LosesDisk)
+	if len(losses) == 0 {
 		return nil
 	}
 
-	windows := timeline.Windows(h)
-	for i, d := range out {
-		if d.mayBeFenced {
-			out[i].until = latestFence(d.until, windows)
+	injected := timeline.Windows(h)
+	for _, loss := range losses {
+		d := lostDisk{nodes: loss.Fault.Nodes, until: lossEnd(loss, injected), repairBlockedFrom: timeline.Forever}
+		if disk := loss.Fault.Disk; disk != nil {
+			d.partial = disk.HarmsFile() && !disk.ReplacesData()
+			d.whileRunning = d.partial && !disk.AtRest()
 		}
-	}
 
-	for _, w := range windows {
-		for i, d := range out {
+		for _, w := range injected {
 			if !w.Fault.Does(harness.ImpairsDisk|harness.SkewsClocks) && d.until <= w.To {
-				out[i].repairBlockedFrom = min(d.repairBlockedFrom, w.Begun)
+				d.repairBlockedFrom = min(d.repairBlockedFrom, w.Begun)
 			}
 		}
+		out = append(out, d)
 	}
 	return out
+}
+
+// lossEnd returns the latest time at which a fault destroyed data. A node that goes on with an old or
+// an empty disk may hold deleted values. That disk is then discarded with the writes since the fault,
+// when the node is fenced.
+func lossEnd(loss timeline.Window, faults timeline.Faults) time.Duration {
+	end := loss.InjectionEnded
+	if loss.Fault.DiskLoss() == harness.LostAtHeal {
+		end = loss.Healed
+	}
+	if disk := loss.Fault.Disk; disk != nil && (disk.RestoresCopy() || disk.Empty) {
+		return latestFence(end, faults)
+	}
+	return end
+}
+
+// LastLossEnd returns the latest time at which any of some faults of a history destroyed data.
+func LastLossEnd(losses timeline.Faults, h []harness.Op) (end time.Duration) {
+	injected := timeline.Windows(h)
+	for _, loss := range losses {
+		end = max(end, loss.End(), lossEnd(loss, injected))
+	}
+	return end
 }
 
 // fenceDelayMax is how long a node that reaches its peers may take to learn that its disk is old.
@@ -90,17 +84,6 @@ func latestFence(restarted time.Duration, faults []timeline.Window) time.Duratio
 		}
 	}
 	return min(undisturbedFrom, timeline.Forever-fenceDelayMax) + fenceDelayMax
-}
-
-// DisksLost returns the number of nodes that lost a disk or had files damaged.
-func DisksLost(h []harness.Op) int {
-	nodes := map[harness.NodeID]bool{}
-	for _, d := range lostDisks(h) {
-		for _, n := range d.nodes {
-			nodes[n] = true
-		}
-	}
-	return len(nodes)
 }
 
 // A quorumReplica is a replica that counted towards a write's quorum. If the node was a fallback,

@@ -17,7 +17,7 @@ func FromProbes(h []harness.Op, writers WriteOutcomes) States {
 
 	for n, s := range all {
 		if s.RestsOnProbes() {
-			all[n] = State{DamagedBy: s.DamagedBy, Damage: s.Damage}
+			all[n] = State{DamagedBy: s.DamagedBy, Damage: s.Damage, MustStart: s.MustStart}
 		}
 	}
 

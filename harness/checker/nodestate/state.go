@@ -110,6 +110,7 @@ type State struct {
 
 	DamagedBy string // the first fault that has permanently damaged the node's files, if any
 	Damage    Damage // what that fault and later ones have done
+	MustStart bool   // the store claims to start and serve after all those faults
 	Refuses   bool   // the node is damaged, and does not serve
 }
 
@@ -156,7 +157,10 @@ func FromHistory(h []harness.Op) States {
 	for _, w := range timeline.Windows(h) {
 		for _, n := range w.Fault.Nodes {
 			if s := all[n]; w.Fault.LeavesDamage() {
-				all[n] = State{DamagedBy: cmp.Or(s.DamagedBy, w.Fault.ID), Damage: s.Damage | damageOf(w.Fault)}
+				all[n] = State{
+					DamagedBy: cmp.Or(s.DamagedBy, w.Fault.ID), Damage: s.Damage | damageOf(w.Fault),
+					MustStart: w.Fault.Disk.MustStart && (s.MustStart || s.DamagedBy == ""),
+				}
 			}
 		}
 	}
@@ -189,9 +193,15 @@ func FromHistory(h []harness.Op) States {
 	return all
 }
 
+// IsDamaged reports whether a fault has permanently changed a node's files. Its copies may then lack
+// anything.
+func (all States) IsDamaged(n harness.NodeID) bool { return all[n].DamagedBy != "" }
+
 // MayBeDownFromDamage reports whether a node may refuse to run or to serve, because a fault has
 // damaged its files. Any answer that such a node does give must still be correct.
-func (all States) MayBeDownFromDamage(n harness.NodeID) bool { return all[n].DamagedBy != "" }
+func (all States) MayBeDownFromDamage(n harness.NodeID) bool {
+	return all.IsDamaged(n) && !all[n].MustStart
+}
 
 // HasCorruptedFiles reports whether a node has damage other than a rollback or a wipe. After those
 // two, a node lacks data, but has only files that the store has written.

@@ -17,7 +17,7 @@ type WriteOutcomes struct {
 	history         *batch.History
 	writes          batch.Requests
 	last, lastAcked map[harness.NodeID]batch.Request // in the order of invocations
-	faults          []timeline.Window
+	faults          timeline.Faults
 	faultTimes      batch.Intervals
 }
 
@@ -123,12 +123,7 @@ func (w WriteOutcomes) NodesAckingSince(at time.Duration) []harness.NodeID {
 }
 
 // LastHealTime returns when the last fault was healed, or 0 if there was no fault.
-func (w WriteOutcomes) LastHealTime() (at time.Duration) {
-	for _, f := range w.faults {
-		at = max(at, f.Healed)
-	}
-	return at
-}
+func (w WriteOutcomes) LastHealTime() time.Duration { return w.faults.LastHeal() }
 
 // IsOutsideFaults reports whether no fault was active during a write.
 func (w WriteOutcomes) IsOutsideFaults(r batch.Request) bool { return !w.faultTimes.Overlap(r) }

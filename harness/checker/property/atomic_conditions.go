@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 )
@@ -35,7 +36,7 @@ func AtomicConditionsChecker(claimed bool) harness.Checker {
 
 		measured := harness.Finding{
 			Verdict: harness.Valid, Summary: f.Summary, Figures: f.Figures, Claims: []harness.ClaimResult{},
-			Informational: true, Unchecked: f.Claims[0].Missed(), Unsatisfied: f.Verdict == harness.Invalid,
+			Informational: true, Unchecked: f.Unchecked, Unsatisfied: f.Verdict == harness.Invalid,
 		}
 		if measured.Unsatisfied {
 			measured.Warnings = []string{f.Summary + ": if conditional writes should be atomic, " +
@@ -66,7 +67,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 			switch {
 			case len(winners) == 0 || len(winners) == 1 && !refused: // the store has decided no contest
 			case k.mayReturnToValue(writes[0].inv.Element):
-				count.Exempt("that another write may have made true again")
+				count.Exempt(exemption.Replaced)
 			case len(winners) == 1:
 				count.Pass()
 				coverage.checked[conditionalFunction(writes[0])] = true
@@ -109,11 +110,9 @@ func (c conditionCoverage) restrict(r harness.ClaimResult) harness.ClaimResult {
 		switch {
 		case r.Outcome == harness.ClaimViolated:
 		case !c.succeeded[f]:
-			r.Outcome, r.Unexercised = harness.ClaimNotChecked, false
-			r.Detail = "no " + f + " succeeded; check that the store and its client support it"
+			r = claim.Undecided(r.Name, "no "+f+" succeeded; check that the store and its client support it")
 		case !c.checked[f] && r.Outcome == harness.ClaimHeld:
-			r.Outcome, r.Unexercised = harness.ClaimNotChecked, true
-			r.Detail = "no contested condition of a " + f + " could be checked; " + contestAdvice
+			r = claim.PartlyChecked(r, "no contested condition of a "+f+" could be checked; "+contestAdvice)
 		}
 	}
 	return r

@@ -185,7 +185,7 @@ func historyOf(t *testing.T, script string) []harness.Op {
 func TestConvergenceIsNotHeldIfNodesDifferOnAResurrectedValue(t *testing.T) {
 	h := historyOf(t, "0 put x a ok; 0 delete x ok; final n1 x; final n2 x sees=a")
 	f := property.FinalState{Type: property.Register}.ConvergenceChecker().Check(t.Context(), h)
-	if len(f.Claims) != 1 || f.Claims[0].Outcome != harness.ClaimNotChecked {
-		t.Errorf("got the claims %+v, want convergence as not checked: %s", f.Claims, f.Summary)
+	if f.Verdict != harness.Valid || !f.Unchecked {
+		t.Errorf("got %s, want convergence as not checked: %s", f.Verdict, f.Summary)
 	}
 }

@@ -239,7 +239,7 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 		{sound, "clock", "bump", "majority", harness.Valid, harness.ClaimHeld},
 		{stops, "clock", "bump", "majority", harness.Unknown, harness.ClaimNotChecked},
 		{sound, "membership", "replace", "majority", harness.Valid, harness.ClaimHeld},
-		{stops, "membership", "replace", "away=1", harness.Valid, harness.ClaimNotChecked},
+		{stops, "membership", "replace", "away=1", harness.Unknown, harness.ClaimNotChecked},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			res, h := runWeak(t, harness.Linearizable, c.claim, c.weak)

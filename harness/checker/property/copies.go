@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/optional"
 )
 
@@ -219,13 +220,14 @@ func (k *sampledKey) showsFailedWrite(read *operation) bool {
 // hadCrash reports whether a fault killed a node that then had to keep its copies. A crash during a
 // hook does not count, because no read of that time does.
 func (s *copySamples) hadCrash() bool {
-	isHook := func(p *faultPeriod) bool { return p.Does(harness.RunsTask) }
-	return !s.changesMembers() && slices.ContainsFunc(s.kills, func(f *faultPeriod) bool {
-		return slices.ContainsFunc(f.Nodes, func(n harness.NodeID) bool {
-			ranHook := slices.ContainsFunc(s.restartingFaults(n, f.from, f.from), isHook)
-			return !ranHook && !s.mayLoseData(n, f.from, f.to)
+	isHook := func(restart timeline.Span) bool { return restart.Does(harness.RunsTask) }
+	hasHitIntactNode := func(kill timeline.Span) bool {
+		return slices.ContainsFunc(kill.Nodes, func(n harness.NodeID) bool {
+			ranHook := slices.ContainsFunc(s.restarts.On(n, kill.From, kill.From), isHook)
+			return !ranHook && s.exemptionForLoss(n, kill.From, kill.To) == ""
 		})
-	})
+	}
+	return !s.changesMembers() && slices.ContainsFunc(s.faults.With(harness.KillsNodes).Spans(), hasHitIntactNode)
 }
 
 // hasUserClaims reports whether a user has stated the claims, and so expects to hear which were not

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 )
 
@@ -24,12 +25,12 @@ type quorumEvidence struct {
 	maxOwnerHolders  int              // the most holders that can be owners
 	readsLacking     []*operation     // the reads of copies that lack the write
 	readsBefore      []*operation     // for a counter: the reads of those copies before the add
-	kills            []*faultPeriod   // the kills that kept nodes from receiving the write
+	kills            []*harness.Fault // the kills that kept nodes from receiving the write
 	killDescriptions []string         // a description of each entry of kills
 
 	confirmed         []harness.NodeID // the nodes whose copy showed the write within ackToReadDelayMax
 	possibleNonOwners int              // how many of the confirmed nodes may be non-owners
-	doubt             string           // why a holder is not confirmed
+	exemption         exemption.ID     // why a holder is not confirmed
 }
 
 // checkWriteQuorums finds the writes of a key that were acknowledged with fewer than W copies.
@@ -60,7 +61,7 @@ func (c *replicasCheck) checkWriteQuorums(k *sampledKey) {
 		case len(q.confirmed)-q.possibleNonOwners >= need:
 			c.writeQuorumCases.Pass()
 		default:
-			c.writeQuorumCases.Exempt(q.doubt)
+			c.writeQuorumCases.Exempt(q.exemption)
 		}
 		if violated != "" {
 			c.report(k, UnderReplicated, w.inv.Index, func() harness.Anomaly {
@@ -77,15 +78,15 @@ func (k *sampledKey) sampledSoonAfter(w *operation) bool {
 
 func (s *copySamples) quorumEvidenceOf(k *sampledKey, w *operation) (q quorumEvidence) {
 	_, q.owners = s.ownersAt(k, w.end)
-	if len(s.rebalancesBetween(w.inv.Time, w.end)) > 0 || q.owners == nil && s.changesMembers() {
-		return quorumEvidence{maxOwnerHolders: len(s.nodes), doubt: "whose owners may have changed"}
+	if s.moves.Overlap(w.inv.Time, w.end) || q.owners == nil && s.changesMembers() {
+		return quorumEvidence{maxOwnerHolders: len(s.nodes), exemption: exemption.ChangedMembers}
 	}
 
 	// Owners that are not part of the run cannot be ruled out.
 	q.holders = slices.DeleteFunc(slices.Clone(q.owners), func(n harness.NodeID) bool {
 		return slices.Contains(s.nodes, n)
 	})
-	q.doubt = "whose copies were not read in time, or only across a fault"
+	q.exemption = exemption.UnreadCopy
 	for _, n := range s.nodes {
 		read := s.firstReadAfter(k, n, w)
 		outside := q.owners != nil && !slices.Contains(q.owners, n)
@@ -99,7 +100,7 @@ func (s *copySamples) quorumEvidenceOf(k *sampledKey, w *operation) (q quorumEvi
 			continue
 		case read == nil:
 		case s.copyLacksWrite(k, read, w) && s.mayHaveUndone(k, read, w):
-			q.doubt = "that the store may have overwritten or rolled back"
+			q.exemption = exemption.Replaced
 		case s.copyLacksWrite(k, read, w):
 			q.readsLacking = append(q.readsLacking, read)
 			if held := s.counterReadBefore(k, read, w); held != nil {
@@ -107,7 +108,7 @@ func (s *copySamples) quorumEvidenceOf(k *sampledKey, w *operation) (q quorumEvi
 			}
 			continue
 		case !s.copyHoldsWrite(k, read, w):
-			q.doubt = "of which a copy shows a value that proves nothing"
+			q.exemption = exemption.Replaced
 		case read.inv.Time <= w.end+ackToReadDelayMax:
 			q.confirmed = append(q.confirmed, n)
 		}

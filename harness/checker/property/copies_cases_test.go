@@ -303,8 +303,6 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 		n, w          int
 		blind, seeing string
 	}{
-		{"N = 5", 5, 0, everywhere, ""},
-		{"W = 5", 5, 5, everywhere, ""},
 		{"N = 4", 4, 0, "put:a +disk:n4 -disk:n4 quiet n1=a n2=a n3=a n4=", everywhere},
 		{"W = 2", 3, 2, "put?:a n1=a delete n1= n4=", "put?:a n1=a delete n1= n2= n4="},
 		{"no replica rollbacks", 4, 0, "put:a n1=a n2= n2=", "put:a n1=a n1=a"},

@@ -12,118 +12,90 @@ import (
 	"cartwheel/harness/finding/story"
 )
 
+// CopyClaims are the names of the claims about the nodes' own copies.
+type CopyClaims struct {
+	N, W, Zones, WPerZone, Converges, Owners, NoRollbacks, Durable string
+
+	Readable string // is listed only if no copy could be read, and the store claims nothing else
+}
+
+// ClaimsOfCopies returns the names of all claims, also of those that a store does not make.
+func ClaimsOfCopies(claimed harness.Replication) CopyClaims {
+	return CopyClaims{
+		N: fmt.Sprint("N = ", claimed.N), W: fmt.Sprint("W = ", claimed.W), Zones: zoneSpreadClaimName(claimed.Zones),
+		WPerZone: fmt.Sprintf("W = %d in each zone", claimed.WPerZone), Converges: "convergence without reads",
+		Owners: "known owners", NoRollbacks: "no replica rollbacks", Durable: DurableReplicasRequirement.Claim,
+		Readable: "local copies",
+	}
+}
+
 func (c *replicasCheck) initClaimCounts() {
-	keys := func(name string) claim.CaseCounter {
-		return claim.CaseCounter{Name: name, Singular: "key", Plural: "keys"}
+	counter := func(name, singular, plural string) claim.CaseCounter {
+		return claim.CaseCounter{Name: name, Singular: singular, Plural: plural}
 	}
-	copies := func(name string) claim.CaseCounter {
-		return claim.CaseCounter{Name: name, Singular: "pair of reads", Plural: "pairs of reads"}
-	}
-	claimed := c.terms.Replication
-	c.replicaCountCases = keys(fmt.Sprint("N = ", claimed.N))
-	c.writeQuorumCases = claim.CaseCounter{Name: fmt.Sprint("W = ", claimed.W), Singular: "write", Plural: "writes"}
-	c.spread = keys(zoneSpreadClaimName(claimed.Zones))
-	c.writtenInZones = c.writeQuorumCases
-	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
-	c.convergenceCases = keys("convergence without reads")
-	c.knownOwnerCases = keys("known owners")
-	c.agreed = c.knownOwnerCases
-	c.noRollbackCases = copies("no replica rollbacks")
-	c.durabilityCases = copies("durable replicas")
+
+	names := ClaimsOfCopies(c.terms.Replication)
+	c.replicaCountCases = counter(names.N, "key", "keys")
+	c.writeQuorumCases = counter(names.W, "write", "writes")
+	c.spread = counter(names.Zones, "key", "keys")
+	c.writtenInZones = counter(names.WPerZone, "write", "writes")
+	c.convergenceCases = counter(names.Converges, "key", "keys")
+	c.knownOwnerCases = counter(names.Owners, "key", "keys")
+	c.agreed = counter(names.Owners, "key with two lists of owners", "keys with two lists of owners that could differ")
+	c.noRollbackCases = counter(names.NoRollbacks, "pair of reads", "pairs of reads")
+	c.durabilityCases = counter(names.Durable, "pair of reads", "pairs of reads")
 }
 
 // claims returns the results of the claims in the terms, and of the optional functions that the
 // client offers for checking these claims.
 func (c *replicasCheck) claims() []harness.ClaimResult {
-	claimed := c.terms.Replication
 	all, notLocal := []harness.ClaimResult{}, c.localityDoubts()
-
-	// add lists a claim. exercised is false if the run's flags may be why the claim was not
-	// checked.
-	add := func(count claim.CaseCounter, exercised bool, advice string, doubts ...string) {
-		r := count.Result(advice)
-		if doubts = slices.Concat(notLocal, doubts); len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
-			all = append(all, claim.NotChecked(r.Name, strings.Join(doubts, "; ")))
+	add := func(isClaimed bool, r harness.ClaimResult, doubts ...string) {
+		switch doubts = slices.Concat(notLocal, doubts); {
+		case !isClaimed:
 			return
-		}
-		if c.nonEmptyReads == 0 {
+		case len(doubts) > 0 && r.Outcome != harness.ClaimViolated:
+			r.Outcome, r.Detail, r.Undecided = harness.ClaimNotChecked, strings.Join(doubts, "; "), true
+		case c.nonEmptyReads == 0:
 			r.Detail = c.explainNoCopies()
 		}
-		sampled := c.keyCount > 0 || !c.terms.Has(harness.GetLocal)
-		r.Unexercised = r.Outcome == harness.ClaimNotChecked && !(exercised && sampled)
 		all = append(all, r)
 	}
 
+	claimed, hasCopies := c.terms.Replication, c.nonEmptyReads > 0
 	failure := story.With("get-local failed: ", c.firstReadError)
+	add(claimed.N > 0, c.replicaCountCases.Result(cmp.Or(failure, "if the store is slow to replicate, raise --settle")),
+		c.underReplicationDoubts(c.replication)...)
+	add(claimed.W > 0 && !claimed.Sloppy,
+		c.writeQuorumCases.Result(cmp.Or(failure, "leave more time between faults, or lower --rate")),
+		c.unsampledWorkloadDoubts()...)
+	add(claimed.Zones > 0, c.spread.Result(cmp.Or(failure, c.ownersProblem, "have the client answer owners")))
+	add(claimed.WPerZone > 0, c.writtenInZones.Result(failure), c.unsampledWorkloadDoubts()...)
+	add(claimed.Converges, c.convergenceCases.Result(cmp.Or(failure, "raise --settle")), c.convergenceDoubts()...)
+	add(c.claimsReplication() && hasCopies, c.noRollbackCases.Result(""))
+	add(c.terms.DurableReplicas, c.durabilityCases.Result("add a fault that kills nodes, such as --nemesis power"),
+		c.durabilityDoubts...)
+	add(c.terms.Has(harness.Owners) && hasCopies, c.ownersResult())
 
-	// A run with too few nodes can violate a claim, but cannot confirm it.
-	needsNodes := func(least int) {
-		if last := &all[len(all)-1]; len(c.nodes) < least && last.Outcome == harness.ClaimHeld {
-			*last = claim.NotExercised(last.Name,
-				fmt.Sprintf("it needs %d nodes, and the run has %d", least, len(c.nodes)))
-		}
-	}
-	if claimed.N > 0 {
-		add(c.replicaCountCases, true, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
-			c.underReplicationDoubts(c.replication)...)
-		needsNodes(claimed.N)
-	}
-
-	switch {
-	case claimed.W > 0 && claimed.Sloppy:
-		all = append(all,
-			claim.NotExercised(c.writeQuorumCases.Name,
-				"hints count towards a sloppy quorum, and get-local need not show them"))
-	case claimed.W > 0:
-		add(c.writeQuorumCases, true, cmp.Or(failure, "leave more time between faults, or lower --rate"),
-			c.unsampledWorkloadDoubts()...)
-		needsNodes(claimed.W)
-	}
-
-	zones := len(c.terms.Zones.Among(c.nodes))
-	switch {
-	case claimed.Zones > 0 && zones < 2:
-		all = append(all, claim.NotExercised(c.spread.Name, "it needs two zones: pass --zones"))
-	case claimed.Zones > 0:
-		add(c.spread, true, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
-		if name := zoneSpreadClaimName(claimed.Zones); name != c.spread.Name {
-			all = append(all, claim.NotExercised(name, "the nodes are in fewer zones: pass --zones"))
-		}
-	}
-
-	switch {
-	case claimed.WPerZone > 0 && zones == 0:
-		all = append(all, claim.NotExercised(c.writtenInZones.Name, NoZonesReason))
-	case claimed.WPerZone > 0:
-		add(c.writtenInZones, true, failure, c.unsampledWorkloadDoubts()...)
-	}
-
-	if claimed.Converges {
-		add(c.convergenceCases, true, cmp.Or(failure, "raise --settle"), c.convergenceDoubts()...)
-		needsNodes(2)
-	}
-	if c.claimsReplication() && c.nonEmptyReads > 0 {
-		add(c.noRollbackCases, false, "")
-	}
-	if c.terms.DurableReplicas {
-		add(c.durabilityCases, false, "add a fault that kills nodes, such as --nemesis power", c.durabilityDoubts...)
-	}
-
-	if c.terms.Has(harness.Owners) && c.nonEmptyReads > 0 {
-		add(c.knownOwnerCases, claimed.N > 0 || claimed.W > 0,
-			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
-		// Knowing the owners is not enough: the claim holds only if the answers of several nodes
-		// were compared and agree. So report the result of that comparison instead.
-		if last := &all[len(all)-1]; last.Outcome == harness.ClaimHeld || c.found.Counts[ConflictingOwners] > 0 {
-			*last = c.agreed.Result("")
-			last.Unexercised = last.Outcome == harness.ClaimNotChecked
-		}
-	}
-
-	if len(all) == 0 && c.nonEmptyReads == 0 {
-		all = append(all, claim.NotExercised("local copies", c.explainNoCopies()))
+	if len(all) == 0 && !hasCopies {
+		all = append(all, claim.NotChecked(ClaimsOfCopies(claimed).Readable, c.explainNoCopies()))
 	}
 	return all
+}
+
+// ownersResult returns whether the owners were known, and the answers of several nodes agreed on them.
+func (c *replicasCheck) ownersResult() harness.ClaimResult {
+	known := c.knownOwnerCases.Result(cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
+	switch agreed := c.agreed.Result(""); {
+	case agreed.Outcome == harness.ClaimViolated:
+		return agreed
+	case known.Outcome != harness.ClaimHeld:
+		return known
+	case agreed.Outcome != harness.ClaimHeld:
+		return claim.PartlyChecked(known, agreed.Detail)
+	default:
+		return agreed
+	}
 }
 
 // replicationCounts has, by workload, how many written keys have a copy after the load, and how
@@ -180,7 +152,7 @@ func (s *copySamples) explainNoCopies() string {
 	case s.terms.Model != "" && !s.terms.Has(harness.GetLocal):
 		return "the client has no get-local: add it, or remove replication from the target file"
 	case s.keyCount == 0:
-		return "this workload reads no local copies"
+		return "the run has read no local copies"
 	case s.firstReadError != "":
 		return "get-local failed: " + s.firstReadError
 	}

@@ -56,11 +56,11 @@ func CompareFinalCopies(ctx context.Context, terms harness.Terms, h *batch.Histo
 			counts.add(k, p)
 
 			switch {
-			case s.conflictingOwnerLists(k) != nil:
+			case s.hasOwnerConflict(k):
 				all.Unconverged[name] = true
 			case p.anomalyKind != "" || p.failedRead != nil && s.successfulReads > 0:
 				unsettled[name] = true
-			case p.exemptionReason == "" && s.nonEmptyReads > 0 && p.want >= max(terms.Replication.N, 1):
+			case p.exemption == "" && s.nonEmptyReads > 0 && p.want >= max(terms.Replication.N, 1):
 				if copies, areCurrent := k.equalCopiesOf(p); areCurrent {
 					all.Equal[name] = copies
 				}

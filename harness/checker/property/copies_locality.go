@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/storeerror"
 )
 
@@ -46,15 +47,14 @@ func (c *replicasCheck) noteLocality(k *sampledKey) {
 
 // isIsolated reports whether a partition kept a node from all others throughout an interval.
 func (s *copySamples) isIsolated(n harness.NodeID, from, to time.Duration) bool {
-	return slices.ContainsFunc(s.faults, func(p *faultPeriod) bool {
+	return slices.ContainsFunc(s.partitions, func(cut timeline.Span) bool {
 		reaches := func(peer harness.NodeID) bool {
-			if len(p.Links) == 0 {
-				return peer != n && p.affects(peer) == p.affects(n)
+			if len(cut.Links) == 0 {
+				return peer != n && cut.Hits(peer) == cut.Hits(n)
 			}
-			return peer != n && !slices.Contains(p.Links, harness.Link{From: peer, To: n})
+			return peer != n && !slices.Contains(cut.Links, harness.Link{From: peer, To: n})
 		}
-		return p.verified && p.injected < from && to < p.healed && p.Does(harness.BlocksLinks) &&
-			!slices.ContainsFunc(s.nodes, reaches)
+		return cut.From < from && to < cut.To && !slices.ContainsFunc(s.nodes, reaches)
 	})
 }
 
@@ -103,36 +103,35 @@ func (c *replicasCheck) localityDoubts() []string {
 
 // peerLossBehind returns a fault that explains a node's failed reads by taking its peers away, or nil.
 // attempts are the failures in a row, between two successes.
-func (s *copySamples) peerLossBehind(n harness.NodeID, attempts []copyAttempt) *faultPeriod {
+func (s *copySamples) peerLossBehind(n harness.NodeID, attempts []copyAttempt) *harness.Fault {
 	before, first, second, after := attempts[0], attempts[1], attempts[2], attempts[len(attempts)-1]
 	if s.states.MayBeDownFromDamage(n) {
 		return nil
 	}
 
-	mayHarmNode := func(p *faultPeriod) bool {
-		if p.Does(harness.BlocksLinks) {
-			return slices.ContainsFunc(p.Links, harness.Link.OfClients)
+	mayHarmNode := func(f *harness.Fault) bool {
+		if f.Does(harness.BlocksLinks) {
+			return slices.ContainsFunc(f.Links, harness.Link.OfClients)
 		}
-		return p.affects(n) || p.Does(harness.RunsUserCode|harness.ChangesMembers)
+		return timeline.Span{Fault: f}.Hits(n) || f.Does(harness.RunsUserCode|harness.ChangesMembers)
 	}
-	for _, p := range s.faults {
-		if !p.verified || first.to < p.from || p.healed < first.from || after.to < p.healed {
+	for _, w := range s.faults {
+		if !w.IsVerified() || first.to < w.Begun || w.Healing < first.from || after.to < w.Healing {
 			continue
 		}
 
-		takesPeers := p.Does(harness.BlocksLinks|harness.KillsNodes|harness.FreezesNodes) && !mayHarmNode(p)
-		if p.Does(harness.RunsUserCode) { // it may have stopped the node, unless the node has answered
+		f := &w.Fault
+		takesPeers := f.Does(harness.BlocksLinks|harness.KillsNodes|harness.FreezesNodes) && !mayHarmNode(f)
+		if f.Does(harness.RunsUserCode) { // it may have stopped the node, unless the node has answered
 			takesPeers = first.failure.Answer != nil || storeerror.IsLackOfPeers(first.failure.Error)
 		}
 
 		// Any request may fail once, and the sampling then pauses.
-		persists := before.from < p.injected || second.failure != nil && second.from < p.healed ||
+		persists := before.from < w.InjectionEnded || second.failure != nil && second.from < w.Healing ||
 			nodestate.TimedOut(*first.failure, first.to-first.from)
-		hasOtherCause := func(other *faultPeriod) bool {
-			return other != p && other.from <= first.to && before.from <= other.to && mayHarmNode(other)
-		}
-		if takesPeers && persists && !slices.ContainsFunc(s.faults, hasOtherCause) {
-			return p
+		isOtherCause := func(other timeline.Span) bool { return other.ID != f.ID && mayHarmNode(other.Fault) }
+		if takesPeers && persists && !slices.ContainsFunc(s.faults.Spans().Between(before.from, first.to), isOtherCause) {
+			return f
 		}
 	}
 	return nil

@@ -45,12 +45,12 @@ func (s *copySamples) computeCausalOrder(ctx context.Context, h []harness.Op) {
 // mayEarlierWriteWin reports whether, by the given time, an earlier write may have won against a
 // later write. Last-write-wins allows that, and so does clock skew in a store without siblings.
 func (s *copySamples) mayEarlierWriteWin(at time.Duration) bool {
-	return s.terms.Model.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFaultBy(at)
+	return s.terms.Model.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.clocks.WereSkewedBy(at)
 }
 
 // mayOverwriteAdds reports whether one version of a set, list or counter may have replaced another.
 func (s *copySamples) mayOverwriteAdds(at time.Duration) bool {
-	return AllowsAnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFaultBy(at)
+	return AllowsAnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.clocks.WereSkewedBy(at)
 }
 
 // mayReplace reports whether the write "by" may have replaced the write w on a replica, at or
@@ -61,7 +61,7 @@ func (s *copySamples) mayReplace(by, w *operation, at time.Duration) bool {
 		return false
 	case !s.keepsSiblings(), (by.isDelete() || s.terms.Overwrites) && len(by.inv.Context) == 0:
 		return by.end >= w.inv.Time || s.mayEarlierWriteWin(at) ||
-			s.hadScriptFault(by.inv.Time, by.end) || s.hadScriptFault(w.inv.Time, w.end)
+			s.scripts.Overlap(by.inv.Time, by.end) || s.scripts.Overlap(w.inv.Time, w.end)
 	}
 	if past := s.causalWritesByIndex[by.inv.Index]; past == nil || past.Incomplete {
 		return by.inv.Time >= w.inv.Time
@@ -75,9 +75,9 @@ func (s *copySamples) supersedes(replacement, w *operation) bool {
 }
 
 // mayBeOlderThan reports whether, at the given time, the store may consider w to be older than age.
-// Any age is possible once a fault may have set a clock.
+// Any age is possible across a fault script, which may have set a clock.
 func (s *copySamples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
-	return at >= w.inv.Time+age || s.hadClockFaultBy(at) || s.hadScriptFault(w.inv.Time, at)
+	return at+s.clocks.SkewMax(w.inv.Time, at) >= w.inv.Time+age || s.clocks.Scripts.Overlap(w.inv.Time, at)
 }
 
 // mayTombstoneBeCollected reports whether the tombstone of a delete may be gone by a time.
@@ -171,7 +171,7 @@ func (s *copySamples) winsLaterOnSameNode(k *sampledKey, read, w *operation) boo
 	}
 
 	next := reads[first+i]
-	if s.mayLoseData(n, read.inv.Time, next.end) || s.restartingFaults(n, read.inv.Time, next.end) != nil ||
+	if s.exemptionForLoss(n, read.inv.Time, next.end) != "" || s.restarts.On(n, read.inv.Time, next.end) != nil ||
 		s.mayHaveExpired(k, nil, next.end) {
 		return false
 	}

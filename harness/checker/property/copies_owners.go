@@ -10,18 +10,19 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/timeline"
 )
 
 // A keyPlacement is where a key is after the load, before the final reads can repair it.
 type keyPlacement struct {
-	owners          []harness.NodeID // nil if they are not known
-	copies          []*operation     // the reads of the owners, or of all nodes if owners is nil
-	failedRead      *operation       // a failed read of such a copy
-	anomalyKind     string           // the anomaly, if any
-	exemptionReason string           // why the copies may differ
-	spare           bool             // the differing copy may be a spare one, on a non-owner
+	owners      []harness.NodeID // nil if they are not known
+	copies      []*operation     // the reads of the owners, or of all nodes if owners is nil
+	failedRead  *operation       // a failed read of such a copy
+	anomalyKind string           // the anomaly, if any
+	exemption   exemption.ID     // why the copies may differ
+	spare       bool             // the differing copy may be a spare one, on a non-owner
 
 	copiesWithValue, want int // copies that have a value, and how many should
 }
@@ -55,7 +56,7 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 		read := k.readsAfterLoad[n]
 		switch {
 		case s.mayHaveExpired(k, last, read.done.Time):
-			return keyPlacement{owners: p.owners, exemptionReason: "that may have expired"}
+			return keyPlacement{owners: p.owners, exemption: exemption.Expired}
 		case s.isExcusedByDamage(n):
 			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
@@ -79,13 +80,13 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
 	switch {
 	case len(p.copies) < min(2, s.terms.Replication.N, len(k.readsAfterLoad)) || len(p.copies) == 0:
-		p.exemptionReason = "whose nodes were damaged or did not answer"
+		p.exemption = exemption.UnreadCopy
 	case len(held) == 0 && !mustExist:
 	case len(held) == 0 && !elsewhere: // other checkers report a lost key
-		p.exemptionReason = "of which no node showed a copy"
+		p.exemption = exemption.MissingCopy
 	case equal >= max(p.want, len(held)):
 	case enough && s.mayHaveLeftoverCopies():
-		p.exemptionReason = "whose odd copy may be on a node that is no owner"
+		p.exemption = exemption.UnknownOwners
 	case len(held) < p.want && len(k.deletes) == 0:
 		p.anomalyKind = finalstate.MissingReplicaKind
 	default:
@@ -100,7 +101,7 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 // rollback or a wipe.
 func (s *copySamples) isExcusedByDamage(n harness.NodeID) bool {
 	mustBeRefilled := s.terms.Replication.Converges && !s.states.HasCorruptedFiles(n) && !s.states[n].Refuses
-	return s.states.MayBeDownFromDamage(n) && !mustBeRefilled
+	return s.states.IsDamaged(n) && !mustBeRefilled
 }
 
 // countReplicationCase counts the key for the claim that the store keeps N copies. A key that
@@ -108,13 +109,13 @@ func (s *copySamples) isExcusedByDamage(n harness.NodeID) bool {
 func (p keyPlacement) countReplicationCase(replicated *claim.CaseCounter) {
 	switch {
 	case p.failedRead != nil:
-		replicated.Exempt("with a copy that could not be read")
+		replicated.Exempt(exemption.UnreadCopy)
 	case p.copiesWithValue > 0 && p.copiesWithValue >= p.want:
 		replicated.Pass()
-	case p.exemptionReason != "":
-		replicated.Exempt(p.exemptionReason)
+	case p.exemption != "":
+		replicated.Exempt(p.exemption)
 	case p.anomalyKind != "":
-		replicated.Exempt("with fewer copies")
+		replicated.Exempt(exemption.MissingCopy)
 	}
 }
 
@@ -163,7 +164,7 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	if p.owners != nil {
 		c.knownOwnerCases.Pass()
 	} else {
-		c.knownOwnerCases.Exempt("whose owners are not known")
+		c.knownOwnerCases.Exempt(exemption.UnknownOwners)
 	}
 
 	c.checkOwnerAgreement(k, c.convergenceWaitOver)
@@ -174,20 +175,20 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	case p.anomalyKind == "" && len(k.ops) == 0: // nothing was written that could differ
 	case p.anomalyKind == "" && k.hasChangedLate(p.copies):
 		c.undecided.changedLate++
-		c.convergenceCases.Exempt("that converged only after the time to settle")
+		c.convergenceCases.Exempt(exemption.Unconverged)
 	case p.anomalyKind == "" && slices.ContainsFunc(p.copies, isLateRead):
-		c.convergenceCases.Exempt("that were read only after the time to settle")
-	case p.anomalyKind == "" && p.exemptionReason == "" && p.failedRead == nil:
+		c.convergenceCases.Exempt(exemption.Unconverged)
+	case p.anomalyKind == "" && p.exemption == "" && p.failedRead == nil:
 		c.convergenceCases.Pass()
 	case p.anomalyKind == "":
-		c.convergenceCases.Exempt(cmp.Or(p.exemptionReason, "with a copy that could not be read"))
+		c.convergenceCases.Exempt(cmp.Or(p.exemption, exemption.UnreadCopy))
 	// Repair may need the node that is missing.
 	case claimed && (!c.convergenceWaitOver || p.failedRead != nil || len(c.states.UnavailableDamagedNodes()) > 0):
 		c.undecided.late++
-		c.convergenceCases.Exempt("that the store had not finished")
+		c.convergenceCases.Exempt(exemption.Unconverged)
 	case claimed && p.spare:
 		c.undecided.spare++
-		c.convergenceCases.Exempt("whose odd copy may be a spare one")
+		c.convergenceCases.Exempt(exemption.UnknownOwners)
 	default:
 		c.convergenceCases.Violate()
 		reported = claimed
@@ -201,7 +202,7 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 		c.replicaCountCases.Violate()
 	case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
 		p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
-		c.replicaCountCases.Exempt("for which fewer than N nodes were left")
+		c.replicaCountCases.Exempt(exemption.TooFewNodes)
 	default:
 		p.countReplicationCase(&c.replicaCountCases)
 	}

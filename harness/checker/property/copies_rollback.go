@@ -1,13 +1,16 @@
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
 )
 
 // DiskSyncGrace is how long a node may take to sync a write that its copy already shows. A read
@@ -40,29 +43,30 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 // that while data moves, just before a crash, or while the node may still replay its log.
 func (s *copySamples) showsLastingState(read *operation) bool {
 	from, to := read.inv.Time, read.end+DiskSyncGrace
-	return len(s.rebalancesBetween(from, read.end)) == 0 && !slices.ContainsFunc(s.restarts, func(p *faultPeriod) bool {
-		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
-		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves
-	})
+	mayBeRestarting := func(restart timeline.Span) bool {
+		serves := restart.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
+		return restart.Overlaps(from, to) && restart.Hits(read.inv.Node) && !serves
+	}
+	return !s.moves.Overlap(from, read.end) && !slices.ContainsFunc(s.restarts, mayBeRestarting)
 }
 
 // checkCopyKeptWrites notes what a copy has lost between two reads. It returns true if the copy had
 // to keep its writes, and has kept them.
 func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation, seen map[string]*operation) bool {
 	n := now.inv.Node
-	restarts := c.restartingFaults(n, held.end, now.end)
+	restarts := c.restarts.On(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restarts != nil
 	count := &c.noRollbackCases
 	if restarts != nil {
 		count = &c.durabilityCases
 	}
 
-	switch {
-	case c.mayLoseData(n, held.inv.Time, now.end):
-		count.Exempt("across a fault script, a change of members or damage to a disk")
+	isOwner, doubtAboutOwner := c.staysOwner(k, held, now, restarts != nil)
+	if !isOwner && doubtAboutOwner == "" { // the claims are about owners
 		return false
-	case !c.staysOwner(k, held, now, restarts != nil):
-		count.Exempt("on a node that may not own the key")
+	}
+	if id := cmp.Or(c.exemptionForLoss(n, held.inv.Time, now.end), doubtAboutOwner); id != "" {
+		count.Exempt(id)
 		return false
 	}
 
@@ -105,7 +109,7 @@ type copyLoss struct {
 	key              *sampledKey
 	write, held, now *operation
 	earlier          *operation     // an earlier read of the value that has come back, or nil
-	restarts         []*faultPeriod // of the node between the two reads
+	restarts         timeline.Spans // of the node between the two reads
 }
 
 // reportLosses reports what the copies of a batch have lost. All of them must have been followed
@@ -147,23 +151,26 @@ func (l copyLoss) explain() harness.Anomaly {
 	return a
 }
 
-// staysOwner reports whether a node owned a key from one read to the next. Only an owner must keep
-// its copy: a fallback node or a former owner may drop it.
-func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
+// staysOwner reports whether a node owned a key from one read to the next, or why that is not known.
+// Only an owner must keep its copy: a fallback node or a former owner may drop it.
+func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted bool) (bool, exemption.ID) {
 	// In two moves, or in a replacement, the node may lose the key and get it back.
-	moves := s.rebalancesBetween(held.inv.Time, now.end)
-	if len(moves) > 1 || len(moves) == 1 && moves[0].DiskLoss() != harness.NoDiskLoss {
-		return false
+	moves := s.moves.Between(held.inv.Time, now.end)
+	if len(moves) > 1 || len(moves) == 1 && timeline.LossOf(*moves[0].Fault) == timeline.LosesDisk {
+		return false, exemption.ChangedMembers
 	}
-	claim := s.terms.Replication
-	if len(k.ownerLists) == 0 {
-		everywhere := claim.N >= len(s.nodes)
-		return len(s.rebalancesBetween(0, now.end)) == 0 &&
-			(everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
+
+	if claimed := s.terms.Replication; len(k.ownerLists) == 0 && !s.moves.Overlap(0, now.end) &&
+		(claimed.N >= len(s.nodes) || !claimed.Sloppy && (restarted || !isEmptyCopy(now))) {
+		return true, ""
 	}
+
 	before, _ := s.ownersAt(k, held.end)
 	after, _ := s.ownersAt(k, now.end)
-	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
+	if len(before) == 0 || len(after) == 0 {
+		return false, exemption.UnknownOwners
+	}
+	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node), ""
 }
 
 // earlierReadOfRevivedValue detects a value that a copy had replaced by the read held, and shows

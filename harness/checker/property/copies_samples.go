@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/calls"
@@ -28,12 +27,8 @@ type copySamples struct {
 	selectsKey func(harness.Op) bool // a key is sampled if it has such an operation
 	cached     []*sampledKey         // all keys, if the history is in memory
 
-	nodes  []harness.NodeID // all nodes that were ever sent a request, or added by a fault
-	states nodestate.States
-	moves  []rebalancePeriod
-	faults []*faultPeriod
-	// Subsets of faults, which spare a long run the search of all faults for each operation.
-	restarts, kills, dataLosses, skews, scripts []*faultPeriod
+	nodes []harness.NodeID // all nodes that were ever sent a request, or added by a fault
+	copyFaults
 
 	// causalWritesByIndex has the writes of the current batch by the index of the invocation, if
 	// contexts order writes.
@@ -94,8 +89,12 @@ func collectSamplesWhere(
 		terms: terms, history: h, outline: h.Outline(), selectsKey: wanted,
 		readInLoad: make(map[string]int), failedInLoad: make(map[string]int),
 	}
-	s.nodes = timeline.NodesOf(s.outline)
-	s.noteFaults(s.outline)
+	s.nodes, s.copyFaults = timeline.NodesOf(s.outline), copyFaultsOf(s.outline)
+	for _, w := range s.faults {
+		if spare := w.Fault.Spare; spare != "" && !slices.Contains(s.nodes, spare) {
+			s.nodes = append(s.nodes, spare)
+		}
+	}
 
 	for lines := range h.Batches() {
 		keys := s.parseKeys(lines)
@@ -280,7 +279,7 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 func (s *copySamples) addOwnerList(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	switch {
-	case o.done.ErrorKind == errorkind.UnknownNode && len(s.rebalancesBetween(0, o.done.Time)) == 0:
+	case o.done.ErrorKind == errorkind.UnknownNode && !s.moves.Overlap(0, o.done.Time):
 		// The store names its nodes differently than the run does. No answer can be trusted then,
 		// because names that match ours may match by accident. This does not follow after a change
 		// of members, when the unknown node may just be a former member.
@@ -327,7 +326,7 @@ func (s *copySamples) claimsReplication() bool { return s.terms.Replication != h
 // given time. Without any answers, both results are empty.
 func (s *copySamples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
 	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.ownerLists), func(v *operation) bool {
-		return len(s.rebalancesBetween(min(at, v.inv.Time), max(at, v.end))) > 0
+		return s.moves.Overlap(min(at, v.inv.Time), max(at, v.end))
 	}))
 }
 

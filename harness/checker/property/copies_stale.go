@@ -66,7 +66,7 @@ func (s *copySamples) keysAsRegisters() iter.Seq2[*keyHistory, bool] {
 func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (enough bool) {
 	refused := make(map[harness.NodeID]bool)
 	for _, r := range k.localReads {
-		refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDownFromDamage(r.inv.Node)
+		refused[r.inv.Node] = r.outcome != harness.OK && s.states.IsDamaged(r.inv.Node)
 	}
 
 	k.localReads = slices.DeleteFunc(k.localReads, func(r *operation) bool {

@@ -47,7 +47,7 @@ func (s *copySamples) mayLossHaveOtherCause(l copyLoss) bool {
 		// A store that claims nothing about replication may have a primary. If the primary loses a
 		// write in a crash, the other nodes copy that loss. In such a store, a rollback after the
 		// crash is therefore no sign of another cause.
-		return rival || s.claimsReplication() || k.firstRollbackAt < l.restarts[0].from
+		return rival || s.claimsReplication() || k.firstRollbackAt < l.restarts[0].From
 	}
 
 	disturbed := 0

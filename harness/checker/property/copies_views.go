@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/timeline"
 )
@@ -29,27 +30,10 @@ func (k *sampledKey) finalOwnerListsByNode(until time.Duration) (views []*operat
 	return views
 }
 
-// excuseForOwnerConflict returns why the nodes of a correct store may name different owners, or "".
-func (s *copySamples) excuseForOwnerConflict() string {
-	switch {
-	case s.terms.Replication.N == 0:
-		return "without a claim of N"
-	case s.changesMembers():
-		return "after a change of members"
-	case slices.ContainsFunc(s.nodes, s.states.MayBeDownFromDamage):
-		return "after damage to a disk"
-	}
-	return ""
-}
-
 // conflictingOwnerLists returns the last answers of two nodes that conflict: the first answer names
 // an owner that the second does not list at all, not even as a fallback node. It returns nil if no
-// answers conflict, or if the nodes are allowed to disagree.
+// answers conflict, which none can without a claim of N.
 func (s *copySamples) conflictingOwnerLists(k *sampledKey) []*operation {
-	if s.excuseForOwnerConflict() != "" {
-		return nil
-	}
-
 	views := k.finalOwnerListsByNode(timeline.Forever)
 	for _, a := range views {
 		owners := a.done.Owners[:min(len(a.done.Owners), s.terms.Replication.N)]
@@ -63,21 +47,33 @@ func (s *copySamples) conflictingOwnerLists(k *sampledKey) []*operation {
 	return nil
 }
 
+// exemptionForOwnerConflict returns why the nodes of a correct store may name different owners, or "".
+func (s *copySamples) exemptionForOwnerConflict() exemption.ID {
+	switch {
+	case s.moves.Overlap(timeline.Forever, timeline.Forever):
+		return exemption.ChangedMembers
+	case slices.ContainsFunc(s.nodes, s.states.IsDamaged):
+		return exemption.LostDisk
+	}
+	return ""
+}
+
+func (s *copySamples) hasOwnerConflict(k *sampledKey) bool {
+	return s.conflictingOwnerLists(k) != nil && s.exemptionForOwnerConflict() == ""
+}
+
 // checkOwnerAgreement checks that all nodes name the same owners of a key. Nodes that disagree send
 // their requests to different replicas, so that quorums need not overlap.
 func (c *replicasCheck) checkOwnerAgreement(k *sampledKey, settled bool) {
 	views, conflict := k.finalOwnerListsByNode(timeline.Forever), c.conflictingOwnerLists(k)
-	switch why := c.excuseForOwnerConflict(); {
-	case why != "":
-		c.agreed.Exempt(why)
-	case len(views) < 2:
-		c.agreed.Exempt("whose owners were named by fewer than two nodes")
-	case len(c.nodes) <= c.terms.Replication.N:
-		c.agreed.Exempt("that every node owns")
+	switch n := c.terms.Replication.N; {
+	case n == 0 || len(c.nodes) <= n || len(views) < 2: // no two answers can conflict
 	case conflict == nil:
 		c.agreed.Pass()
+	case c.exemptionForOwnerConflict() != "":
+		c.agreed.Exempt(c.exemptionForOwnerConflict())
 	case !settled || slices.ContainsFunc(conflict, k.isOwnerListOutdated):
-		c.agreed.Exempt("that the store had not finished")
+		c.agreed.Exempt(exemption.Unconverged)
 	default:
 		c.agreed.Violate()
 		c.report(k, ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainOwnerConflict(views) })
@@ -93,7 +89,7 @@ func (k *sampledKey) isOwnerListOutdated(view *operation) bool {
 
 func (k *sampledKey) explainOwnerConflict(views []*operation) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(views...), Story: []string{fmt.Sprintf(
-		"At %s the nodes still named different owners of key %s, although the run changed no members.",
+		"At %s the nodes still named different owners of key %s, although no members were changing.",
 		story.Time(views[0].end), k.name)}}
 	a.Story = append(a.Story, "Note: if the nodes need longer to agree, raise --settle.")
 	return a

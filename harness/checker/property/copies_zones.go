@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 )
 
@@ -46,13 +47,13 @@ func (c *replicasCheck) checkZoneSpread(k *sampledKey, p keyPlacement, settled b
 	switch {
 	case len(nodes) == 0 && (len(k.deletes) > 0 || len(k.acked) == 0):
 	case p.owners == nil && !complete:
-		c.spread.Exempt("whose owners are not known")
+		c.spread.Exempt(exemption.UnknownOwners)
 	case len(in) >= need:
 		c.spread.Pass()
-	case !misowned && (!complete || p.exemptionReason != ""):
-		c.spread.Exempt("that lacked a copy on an owner")
-	case !settled || slices.ContainsFunc(members, c.states.MayBeDownFromDamage):
-		c.spread.Exempt("that the store had not finished")
+	case !misowned && (!complete || p.exemption != ""):
+		c.spread.Exempt(exemption.MissingCopy)
+	case !settled || slices.ContainsFunc(members, c.states.IsDamaged):
+		c.spread.Exempt(exemption.Unconverged)
 	default:
 		c.spread.Violate()
 		c.report(k, TooFewZones, len(k.ops), func() harness.Anomaly {
@@ -80,7 +81,7 @@ func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q quorumEv
 		return ""
 	}
 	if c.changesMembers() || q.maxOwnerHolders > len(q.holders) { // the size of a zone is not known
-		c.writtenInZones.Exempt("whose owners may have changed")
+		c.writtenInZones.Exempt(exemption.ChangedMembers)
 		return ""
 	}
 
@@ -91,7 +92,7 @@ func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q quorumEv
 		need := min(claimed, len(zones.In(zone, c.nodes)))
 		confirmed = confirmed && len(zones.In(zone, q.confirmed)) >= claimed
 		if need < claimed {
-			q.doubt = "for which zone " + zone + " has too few nodes"
+			q.exemption = exemption.TooFewNodes
 		}
 		if holders := zones.In(zone, q.holders); len(holders) < need {
 			c.writtenInZones.Violate()
@@ -104,7 +105,7 @@ func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q quorumEv
 	case confirmed:
 		c.writtenInZones.Pass()
 	default:
-		c.writtenInZones.Exempt(q.doubt)
+		c.writtenInZones.Exempt(q.exemption)
 	}
 	return ""
 }

@@ -147,7 +147,7 @@ const StopWaitingOp = "stop-waiting"
 // nor any local copy shows. Under a quorum model these reads are violations, whatever happens
 // later.
 func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
-	if terms.Replication.Sloppy || len(diskLossesOf(h.Shared())) > 0 { // quorums need not overlap
+	if terms.Replication.Sloppy || len(timeline.Attempts(h.Shared()).DiskLosses()) > 0 { // quorums need not overlap
 		return nil
 	}
 

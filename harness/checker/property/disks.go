@@ -7,30 +7,22 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
-
-// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk, unless
-// the store claims to survive that. The disk's node then counts towards read quorums without the
-// writes that it has acknowledged, so quorums no longer overlap until a repair, whose time is
-// unknown.
-func diskLossesOf(h []harness.Op) faultSpans {
-	return faultSpansOf(h, func(f harness.Fault) bool {
-		return f.DiskLoss() != harness.NoDiskLoss && !f.IsLossTolerated()
-	})
-}
 
 // onIntactDisks returns the acknowledged writes that cannot have been on a disk that was lost by a
 // time.
-func (a *ackedWrites) onIntactDisks(losses faultSpans, by time.Duration) *ackedWrites {
+func (a *ackedWrites) onIntactDisks(losses timeline.Spans, by time.Duration) *ackedWrites {
 	if len(losses) == 0 {
 		return a
 	}
 	intact := *a.keyHistory
 	intact.acked = slices.DeleteFunc(slices.Clone(a.acked), func(w *operation) bool {
-		return losses.overlaps(w.inv.Time, by)
+		return losses.Overlap(w.inv.Time, by)
 	})
 	return intact.indexAckedWrites(a.anyWinner)
 }
@@ -54,7 +46,7 @@ func (c diskLossExemptingChecker) Check(ctx context.Context, h []harness.Op) har
 }
 
 func (c diskLossExemptingChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	losses := diskLossesOf(h.Shared())
+	losses := timeline.Attempts(h.Shared()).DiskLosses()
 	if len(losses) == 0 {
 		return batch.Check(ctx, c.Checker, h)
 	}
@@ -63,7 +55,7 @@ func (c diskLossExemptingChecker) CheckBatches(ctx context.Context, h *batch.His
 	for lines := range h.Batches() {
 		c.hideReadsAfterDiskLoss(lines, losses, &reads)
 	}
-	skipped := reads.Result("").Exempt[afterDiskLoss]
+	skipped := reads.Result("").Exempt[string(exemption.LostDisk)]
 
 	h = h.Map(func(lines []harness.Op) []harness.Op {
 		return c.hideReadsAfterDiskLoss(lines, losses, new(claim.CaseCounter))
@@ -72,20 +64,18 @@ func (c diskLossExemptingChecker) CheckBatches(ctx context.Context, h *batch.His
 	if skipped == 0 {
 		return f
 	}
-	f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " " + afterDiskLoss
+	f.Summary += "; skipped " + story.Count(skipped, "read", "reads") + " " + exemption.LostDisk.Reason()
 	if f.Verdict == harness.Valid {
 		f.Claims = []harness.ClaimResult{reads.Result("leave out the faults that lose data, or raise --gap-time")}
 	}
 	return f
 }
 
-const afterDiskLoss = "after a node had lost its data"
-
 // hideReadsAfterDiskLoss returns a copy of a history in which the reads that a lost disk may
 // explain have failed. It counts these reads as exempt, and the other reads that must show a write
 // as checked.
 func (c diskLossExemptingChecker) hideReadsAfterDiskLoss(
-	h []harness.Op, losses faultSpans, reads *claim.CaseCounter,
+	h []harness.Op, losses timeline.Spans, reads *claim.CaseCounter,
 ) []harness.Op {
 	h = slices.Clone(h)
 	writes := make(map[string][]operation)
@@ -97,9 +87,9 @@ func (c diskLossExemptingChecker) hideReadsAfterDiskLoss(
 			writes[o.inv.Key] = append(earlier, o)
 		case len(earlier) == 0 || o.outcome != harness.OK:
 		case o.inv.F != harness.Get && o.inv.F != harness.ReplicaRead:
-		case losses.overlaps(c.oldestRequiredWriteTime(earlier, o), o.end):
+		case losses.Overlap(c.oldestRequiredWriteTime(earlier, o), o.end):
 			o.done.Kind = harness.Fail
-			reads.Exempt(afterDiskLoss)
+			reads.Exempt(exemption.LostDisk)
 		case slices.ContainsFunc(earlier, func(w operation) bool { return w.mustShowIn(o) }):
 			reads.Pass()
 		}

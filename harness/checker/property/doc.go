@@ -34,9 +34,9 @@
 // If both nodes had returned a, they would have converged, but b would be a lost write. A store
 // that claims only last-write-wins would pass that history, because any write of a key may win.
 //
-// # Exemptions
+// # What a correct store may do
 //
-// The checkers allow for what a correct store can cause in the following cases.
+// Package exemption lists the cases that do not count. The claims themselves allow the following.
 //
 // Without repair, a write may have missed a replica if it was made during a fault, up to 2 s before
 // it, or before the store had recovered from it. A later kill, disk fault, membership change, hook
@@ -51,8 +51,7 @@
 //
 // Under "lww", any write of a key with a TTL may win, but a run fails if many values vanish early.
 // Several values that vanish only across a kill or the loss of a disk are reported as "lost-write".
-// A fault script may set clocks. If only a script can explain a value that vanished or outlived its
-// TTL, the run is unknown. Under a model that allows stale reads, one early miss proves nothing.
+// If only a fault script can explain a value that vanished or outlived its TTL, the run is unknown.
 //
 // For the claim "merges-fields", a fault script counts as a partition. If the script leaves
 // replication working, the claim holds but proves nothing. Without "merges-fields", and under a
@@ -77,21 +76,18 @@
 //   - The store refuses to overwrite values and has overwritten none, so values may be immutable.
 //   - The node refuses only one kind of write, or refuses transactions or custom functions.
 //
-// # Exemptions for the copies of nodes
+// # The copies of nodes
 //
 // The checks of each node's own copy allow for the following:
 //
 //   - A copy may hold any write that may have replaced the expected write under the store's model.
 //     Under last-write-wins or clock skew, that is any write, unless the same node later prefers
 //     the expected write. If a key has more than N copies, the copy of any node counts.
-//   - Copies that are first read after "settle" do not count for "converges". If a copy still
-//     changes after that time, the run is unknown.
-//   - The copy of a deleted key may vanish. A value that may have expired may vanish or stay.
+//   - If a copy still changes after "settle", the run is unknown.
+//   - The copy of a deleted key may vanish.
 //   - Without "durable-replicas", a crash may take a tombstone from a node. A repair may then bring
 //     back a value that the node held before the crash.
-//   - Copies are not compared while members change, across a fault script, or on a lost or damaged
-//     disk. A hook counts as a restart. "converges" does apply to a node that serves after
-//     "disk=rollback" or "disk=wipe".
+//   - A hook counts as a restart.
 //   - A node that is not an owner may keep or drop a copy. So if the client has no "owners", any
 //     copy may vanish, unless N covers all nodes. With sloppy quorums or changing members, N equal
 //     copies at the end are then enough. Otherwise an outdated copy in addition to those N makes

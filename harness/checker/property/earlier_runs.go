@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/errorkind"
+	"cartwheel/harness/history/timeline"
 )
 
 // EarlierRunsChecker checks the reads of keys that earlier runs left in the store, see
@@ -106,7 +107,8 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 // nodesAnsweringFinalReads returns the nodes that have answered the final reads of this run's own
 // keys. It returns none if a fault or the state of a node can explain why other reads fail.
 func nodesAnsweringFinalReads(h []harness.Op) (nodes []harness.NodeID) {
-	if len(nodestate.FromHistory(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsHealed(h) {
+	faults := timeline.Attempts(h)
+	if len(nodestate.FromHistory(h)) > 0 || len(faults.DiskLosses()) > 0 || !faults.AreGone() {
 		return nil
 	}
 

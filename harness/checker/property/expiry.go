@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
@@ -36,15 +37,8 @@ const (
 // alone meets both conditions is below 2^-vanishedMin.
 const vanishedMin = 16
 
-// Reasons for which a value or a key of a listing is exempt.
-const (
-	clocksMoved           = "where a fault may have moved a clock"
-	diskLost              = "after the loss of a disk"
-	indeterminateWrite    = "with an indeterminate write"
-	mayBeStale            = "where the consistency model allows stale reads"
-	finalReadsUnconverged = "whose final reads failed or differ"
-	mayBeExpiring         = "with a value that may have been expiring"
-)
+// NoEarlyExpiryClaim names the claim that no value is gone before its TTL has passed.
+const NoEarlyExpiryClaim = "no early expiry"
 
 // Expiry checks registers whose puts have a TTL, see [expiryModel].
 //
@@ -127,8 +121,8 @@ type expiryCheck struct {
 	repairs    bool
 	recovery   time.Duration // see [FinalState.RecoveryTime]
 	found      *finding.Collector
-	faults     []timeline.Window
-	losses     faultSpans
+	faults     timeline.Faults
+	losses     timeline.Spans
 	converging bool // the run stopped waiting too early
 
 	earlyExpiryCases, lateExpiryCases claim.CaseCounter // these count the values with a TTL that were shown
@@ -159,13 +153,13 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 		repairs:     e.terms.Repair != harness.RepairNever,
 		recovery:    uptime.AllowedRecoveryTime(e.terms.TimeLimits),
 		faults:      timeline.Windows(h),
-		losses:      diskLossesOf(h),
+		losses:      timeline.Attempts(h).DiskLosses(),
 		converging:  mayStillConverge(h),
 		found: finding.Collect(finding.Terms{}, OutlivedTTL, OldValueAfterExpiry, ExpiredEarly,
 			replica.LostWrite, replica.Resurrected, causality.Stale, finalstate.DivergentKind),
 	}
 
-	c.earlyExpiryCases = claim.CaseCounter{Name: "no early expiry", Singular: "value", Plural: "values"}
+	c.earlyExpiryCases = claim.CaseCounter{Name: NoEarlyExpiryClaim, Singular: "value", Plural: "values"}
 	c.lateExpiryCases = claim.CaseCounter{Name: "no late expiry", Singular: "value", Plural: "values"}
 	c.lostWriteCases = claim.CaseCounter{Name: string(NoLostWrites), Singular: "key", Plural: "keys"}
 	c.staleReadCases = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
@@ -251,7 +245,7 @@ func (c *expiryCheck) run(keys iter.Seq[*keyHistory]) harness.Finding {
 		}
 	}
 
-	f.Unchecked = slices.ContainsFunc(f.Claims, harness.ClaimResult.Missed)
+	f.Unchecked = !slices.Contains(f.Properties, c.lateExpiryCases.Name)
 	if refused != "" {
 		f.Warnings = []string{refused}
 	}
@@ -287,7 +281,6 @@ func (c *expiryCheck) addAnomaly(kind, key string, rank int, explain func() harn
 func (c *expiryCheck) claims() []harness.ClaimResult {
 	const advice = "leave more time between faults with --gap-time"
 	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
-	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
 	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result("")}
 	all = append(all, c.convergenceCases.Result(advice))
 	if forbidsStaleReads(c.model) {
@@ -396,17 +389,17 @@ func (c *expiryCheck) countEarlyExpiryCase(k *keyHistory, w *operation, reads []
 			c.earlyExpiryCases.Pass()
 		}
 	case c.mayHaveExpired(w, gone.end):
-		c.earlyExpiryCases.Exempt(clocksMoved)
-		mustBeShown := forbidsStaleReads(c.model) && w.outcome == harness.OK && !c.losses.overlaps(w.inv.Time, gone.end)
+		c.earlyExpiryCases.Exempt(exemption.WrongClock)
+		mustBeShown := forbidsStaleReads(c.model) && w.outcome == harness.OK && !c.losses.Overlap(w.inv.Time, gone.end)
 		if mustBeShown && !c.withoutScripts().mayHaveExpired(w, gone.end) {
 			c.excusedByScripts++
 		}
-	case c.losses.overlaps(w.inv.Time, gone.end):
-		c.earlyExpiryCases.Exempt(diskLost)
+	case c.losses.Overlap(w.inv.Time, gone.end):
+		c.earlyExpiryCases.Exempt(exemption.LostDisk)
 	case w.outcome != harness.OK:
-		c.earlyExpiryCases.Exempt(indeterminateWrite)
+		c.earlyExpiryCases.Exempt(exemption.IndeterminateWrite)
 	case !forbidsStaleReads(c.model):
-		c.earlyExpiryCases.Exempt(mayBeStale)
+		c.earlyExpiryCases.Exempt(exemption.StaleRead)
 	}
 }
 
@@ -447,9 +440,9 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 
 	switch {
 	case w.effectiveBy() == timeline.Forever:
-		c.lateExpiryCases.Exempt(indeterminateWrite)
+		c.lateExpiryCases.Exempt(exemption.IndeterminateWrite)
 	case excused:
-		c.lateExpiryCases.Exempt(clocksMoved)
+		c.lateExpiryCases.Exempt(exemption.WrongClock)
 	case due:
 		c.lateExpiryCases.Pass()
 	}
@@ -487,7 +480,7 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 		}
 
 		switch {
-		case forbidsStaleReads(c.model) && !c.losses.overlaps(w.inv.Time, r.end), isFinal && !c.converging:
+		case forbidsStaleReads(c.model) && !c.losses.Overlap(w.inv.Time, r.end), isFinal && !c.converging:
 			c.addAnomaly(kind, k.name, len(k.acked), explain)
 			return true
 		case isFinal:
@@ -507,7 +500,7 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 		}
 	}
 	if excused {
-		c.staleReadCases.Exempt(diskLost)
+		c.staleReadCases.Exempt(exemption.LostDisk)
 	} else if len(k.acked) > 0 && len(reads) > 0 {
 		c.staleReadCases.Pass()
 	}
@@ -525,9 +518,7 @@ func (c *expiryCheck) mayBeLostToFault(w *operation, reads []*operation) bool {
 	}
 
 	next := slices.IndexFunc(reads, func(r *operation) bool { return r.inv.Time > max(seen, w.effectiveBy()) })
-	return next >= 0 && slices.ContainsFunc(c.faults, func(f timeline.Window) bool {
-		return f.Begun <= reads[next].end && timeline.MayLose([]timeline.Window{f}, seen)
-	})
+	return next >= 0 && c.faults.Losing(timeline.LosesMemory).Spans().Overlap(seen, reads[next].end)
 }
 
 // kindOfMiss returns the kind of anomaly for the read r, which misses the write w. returns says
@@ -594,11 +585,11 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	switch {
 	case !r.MustConverge(c.repairs), !r.Differ && !k.IsWritten(): // the claim is not about such keys
 	case !r.AllAnswered():
-		c.convergenceCases.Exempt(finalReadsUnconverged)
+		c.convergenceCases.Exempt(exemption.Unconverged)
 	case !r.Differ:
 		c.convergenceCases.Pass()
 	case c.mayDifferByExpiry(k, r):
-		c.convergenceCases.Exempt(mayBeExpiring)
+		c.convergenceCases.Exempt(exemption.Expired)
 	case c.converging, r.Class == finalstate.Changing:
 		c.unconvergedKeys++
 	default:

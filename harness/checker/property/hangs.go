@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/errorkind"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/storeerror"
 )
 
@@ -75,9 +76,9 @@ func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 		return "the machine was overloaded"
 	case rc.hasTooManyDamagedDown() || othersDown:
 		return "it may be waiting for a node that is down"
-	case !areAllFaultsHealed(rc.outline):
+	case !timeline.Attempts(rc.outline).AreGone():
 		return "a fault may not have been healed"
-	case rc.hadFault(harness.SkewsClocks, g.since):
+	case rc.faults.Clocks().WereSkewedBy(g.since):
 		return "it may be waiting for a clock that was skewed"
 	}
 	return ""
@@ -89,7 +90,7 @@ func (rc *recoveryCheck) doubtAboutKeys(
 	failure string, kind harness.ErrorKind, since time.Duration,
 ) string {
 	switch {
-	case !areAllFaultsHealed(rc.outline):
+	case !timeline.Attempts(rc.outline).AreGone():
 		return "a fault may not have been healed"
 	case kind == errorkind.NoClient:
 		return "the last request was never sent"
@@ -97,7 +98,7 @@ func (rc *recoveryCheck) doubtAboutKeys(
 		return "" // the store does not say that it is waiting for anything
 	case uptime.WasOverloadedSince(rc.outline, since):
 		return "the machine was overloaded"
-	case rc.hadFault(harness.SkewsClocks, since):
+	case rc.faults.Clocks().WereSkewedBy(since):
 		return "the store may be waiting for a clock that was skewed"
 	}
 	return ""
@@ -125,13 +126,6 @@ func (rc *recoveryCheck) mayBeSlowness(g hangingNode) bool {
 		}
 	}
 	return g.Key == "" || answers < answersMin
-}
-
-// hadFault reports whether a fault with one of the effects had begun by a time.
-func (rc *recoveryCheck) hadFault(effects harness.Effect, by time.Duration) bool {
-	return slices.ContainsFunc(rc.faults, func(f injectedFault) bool {
-		return f.Fault.Does(effects) && f.Begun <= by
-	})
 }
 
 // faultsAround returns the IDs of the faults that were active at a time, or shortly before it.

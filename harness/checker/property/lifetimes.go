@@ -3,7 +3,6 @@ package property
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -24,21 +23,12 @@ func ShortestTestableTTL(granularity time.Duration) time.Duration {
 // expired, its put counts as a delete.
 type expiryModel struct {
 	granularity time.Duration
-	skews       []timeline.Window
-	scripts     faultSpans // users' faults, which may set any clock, but must restore it
+	clocks      timeline.Clocks
 }
 
-// newExpiryModel returns the lifetimes under the faults of a history. Faults whose injection failed
-// count too, since they may have moved a clock.
+// newExpiryModel returns the lifetimes under the faults of a history.
 func newExpiryModel(granularity time.Duration, h []harness.Op) expiryModel {
-	isScript := func(f harness.Fault) bool { return f.Skew == nil && f.Does(harness.RunsUserCode) }
-	return expiryModel{
-		granularity: cmp.Or(granularity, time.Second),
-		skews: slices.DeleteFunc(timeline.Attempts(h), func(w timeline.Window) bool {
-			return w.Fault.Skew == nil
-		}),
-		scripts: faultSpansOf(h, isScript),
-	}
+	return expiryModel{cmp.Or(granularity, time.Second), timeline.Attempts(h).Clocks()}
 }
 
 // withoutClockFaults returns the lifetimes that values would have without faults.
@@ -46,40 +36,29 @@ func (t expiryModel) withoutClockFaults() expiryModel { return expiryModel{granu
 
 // withoutScripts returns the lifetimes that values would have if no fault script had set a clock.
 func (t expiryModel) withoutScripts() expiryModel {
-	t.scripts = nil
-	return t
+	return expiryModel{t.granularity, t.clocks.WithoutScripts()}
 }
 
-// expiryMargin is how much earlier or later than its TTL a value may expire, as seen at a time. The
-// skew of any node counts. A skew also counts for a while after its heal, because a hybrid logical
-// clock stays ahead until real time has caught up.
+// expiryMargin is how much earlier or later than its TTL a value may expire, as seen at a time.
 func (t expiryModel) expiryMargin(w *operation, at time.Duration) time.Duration {
-	margin := t.granularity
-	for _, v := range t.skews {
-		if v.Begun > at {
-			continue
-		}
-		drift := math.Abs(v.Fault.Skew.Drift) * float64(min(v.To, at)-v.Begun)
-		if most := v.Fault.Skew.Offset.Abs() + time.Duration(drift); w.inv.Time-most <= v.To {
-			margin += most
-		}
-	}
-	return margin
+	return t.granularity + t.clocks.SkewMax(w.inv.Time, at)
 }
 
 // mayHaveExpired reports whether a value may be gone by a time. Any fault script since the put
 // makes that possible: the script may have set a clock forward, and restoring the clock does not
 // bring expired values back.
 func (t expiryModel) mayHaveExpired(w *operation, by time.Duration) bool {
-	return w.inv.TTL > 0 && (w.inv.Time+w.inv.TTL-t.expiryMargin(w, by) <= by || t.scripts.overlaps(w.inv.Time, by))
+	return w.inv.TTL > 0 &&
+		(w.inv.Time+w.inv.TTL-t.expiryMargin(w, by) <= by || t.clocks.Scripts.Overlap(w.inv.Time, by))
 }
 
 // hasExpired reports whether a value must be gone throughout a read. A fault script may set a
 // clock, but that can extend a value's life only if the script was active during the put or the
 // read.
 func (t expiryModel) hasExpired(w *operation, read timeSpan) bool {
+	scripts := t.clocks.Scripts
 	return w.inv.TTL > 0 && w.effectiveBy() < read.from-w.inv.TTL-t.expiryMargin(w, read.to) &&
-		!t.scripts.overlaps(w.inv.Time, w.effectiveBy()) && !t.scripts.overlaps(read.from-t.granularity, read.to)
+		!scripts.Overlap(w.inv.Time, w.effectiveBy()) && !scripts.Overlap(read.from-t.granularity, read.to)
 }
 
 // lastEmptyingWrite returns the write that ended last among those that may have left their key

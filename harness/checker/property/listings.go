@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
@@ -74,7 +75,7 @@ func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 // findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
 func (c *listingCheck) findingWithoutScans() harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
-	f.Claims = []harness.ClaimResult{claim.NotExercised(c.listedKeyCases.Name, f.Summary)}
+	f.Claims = []harness.ClaimResult{claim.NotChecked(c.listedKeyCases.Name, f.Summary)}
 	if last := c.lastFailure.Error; last != "" {
 		f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", last)}
 	}
@@ -92,7 +93,7 @@ type listingCheck struct {
 	*scanSummary
 	terms      harness.Terms
 	faults     []timeline.Window
-	losses     faultSpans
+	losses     timeline.Spans
 	converging bool // the run stopped waiting too early
 
 	// The current batch.
@@ -122,19 +123,27 @@ func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
 		scanSummary: summarizeScans(h, nodestate.FromHistory(outline)),
 		terms:       t,
 		faults:      timeline.Windows(outline),
-		losses:      diskLossesOf(outline),
+		losses:      timeline.Attempts(outline).DiskLosses(),
 		converging:  mayStillConverge(outline),
 		found: finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
 
-	c.listedKeyCases = claim.CaseCounter{Name: "convergent listings", Singular: "listed key", Plural: "listed keys"}
+	c.listedKeyCases = claim.CaseCounter{Name: ListedKeysClaim(t), Singular: "listed key", Plural: "listed keys"}
 	c.wellFormedCases = claim.CaseCounter{Name: "well-formed listings", Singular: "listing", Plural: "listings"}
 	c.orderCases = claim.CaseCounter{Name: "ordered listings", Singular: "listing", Plural: "listings"}
-	if forbidsStaleReads(c.Model) {
-		c.listedKeyCases.Name = "no stale listings"
-	}
 	return c
+}
+
+// ConvergentListingsClaim names the claim that the final listings agree with the final reads.
+const ConvergentListingsClaim = "convergent listings"
+
+// ListedKeysClaim returns the name of what a store claims about the keys in its listings.
+func ListedKeysClaim(t harness.Terms) string {
+	if forbidsStaleReads(t.Listings.Model) {
+		return "no stale listings"
+	}
+	return ConvergentListingsClaim
 }
 
 // loadBatch replaces the current batch. It must have all the keys that its listings may show.
@@ -210,9 +219,6 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	f.Claims = []harness.ClaimResult{
 		c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result(""),
 	}
-	if c.neverRepairs() && !forbidsStaleReads(c.Model) && f.Claims[0].Outcome == harness.ClaimNotChecked {
-		f.Claims[0] = claim.NotClaimed(c.listedKeyCases.Name)
-	}
 	if c.Ordered {
 		f.Claims = append(f.Claims, c.orderCases.Result("only those with several keys count: raise --time"))
 	}
@@ -225,12 +231,11 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	return doubt.IfUnknown(f, doubt.RequestsFailed)
 }
 
-func (c *listingCheck) neverRepairs() bool { return c.terms.Repair == harness.RepairNever }
-
 // replicasMayDiffer reports whether a store without repair may have left some replica without the last
 // writes of a key. A sibling may stay behind whatever was written later.
 func (c *listingCheck) replicasMayDiffer(k *keyHistory) bool {
-	return c.neverRepairs() && k.hasPartialWrite(!c.terms.Contexts, uptime.AllowedRecoveryTime(c.terms.TimeLimits))
+	return c.terms.Repair == harness.RepairNever &&
+		k.hasPartialWrite(!c.terms.Contexts, uptime.AllowedRecoveryTime(c.terms.TimeLimits))
 }
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {
@@ -382,10 +387,10 @@ func (c *listingCheck) maxOccurrences(l *listing, puts []*operation) int {
 
 // A listingKeyRule returns the operation that contradicts what a listing says about a key, or else
 // the reason for which the key is exempt from a contradiction.
-type listingKeyRule func(l *listing, k *keyHistory) (contrary *operation, exempt string)
+type listingKeyRule func(l *listing, k *keyHistory) (contrary *operation, exempt exemption.ID)
 
 // missedWrite is the rule that a listing reflects all acknowledged writes.
-func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, string) {
+func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, exemption.ID) {
 	acked := c.acked[k]
 	explains := func(w *operation) bool {
 		return w.isIndeterminate() && w.inv.Time <= l.last.Time && w.isDelete() != l.shows(k.name)
@@ -396,11 +401,11 @@ func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, strin
 		if w := c.findMissedWrite(intact, c.expiryModel, l); w != nil {
 			return w, ""
 		}
-		return nil, diskLost
+		return nil, exemption.LostDisk
 	case c.findMissedWrite(acked, c.withoutClockFaults(), l) != nil:
-		return nil, clocksMoved
+		return nil, exemption.WrongClock
 	case slices.ContainsFunc(k.ops, explains):
-		return nil, indeterminateWrite
+		return nil, exemption.IndeterminateWrite
 	}
 	return nil, ""
 }
@@ -428,14 +433,14 @@ func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *lis
 
 // contradictingRead is the rule that a listing agrees with the final reads on whether a key has a
 // value.
-func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation, string) {
+func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation, exemption.ID) {
 	f, shows := FinalState{}.classify(k), l.shows(k.name)
 	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
 	if !f.AllAnswered() || f.Differ && slices.ContainsFunc(f.Reads, agrees) {
-		return nil, finalReadsUnconverged
+		return nil, exemption.Unconverged
 	}
 	if c.replicasMayDiffer(k) {
-		return nil, "whose replicas may differ, because the store never repairs them"
+		return nil, exemption.NoRepair
 	}
 
 	read := f.Reads[0]
@@ -451,12 +456,12 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 		// An indeterminate write that no read has shown may be visible only to the listing, or may
 		// have taken effect between the final read and the listing.
 		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
-			return nil, indeterminateWrite
+			return nil, exemption.IndeterminateWrite
 		}
 		lingers := shows && c.acked[k].firstReplacingWrite(w, since.from) == nil &&
 			(c.ShowsExpired || !c.hasExpired(w, since))
 		if c.mayHaveExpired(w, since.to) && (lingers || w.isShownBy(read)) {
-			return nil, mayBeExpiring
+			return nil, exemption.Expired
 		}
 	}
 	return read, ""
@@ -472,7 +477,7 @@ func (c *listingCheck) contradictingOps(
 			continue
 		}
 		if !l.isComplete() && !l.shows(k.name) && (!c.Ordered || l.endsBefore(k.name)) {
-			count.Exempt("that an incomplete listing did not reach")
+			count.Exempt(exemption.IncompleteListing)
 			continue
 		}
 		switch contrary, exempt := rule(l, k); {

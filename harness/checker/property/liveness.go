@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // Kinds of anomalies that [LivenessChecker] finds.
@@ -94,7 +96,10 @@ const (
 )
 
 func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Finding {
-	requests, faults := h.Requests().Ended(), injectedFaults(h.Shared())
+	requests := h.Requests().Ended()
+	faults := timeline.Windows(h.Shared())
+	slices.SortStableFunc(faults, func(a, b timeline.Window) int { return cmp.Compare(a.Begun, b.Begun) })
+
 	var count int
 	var end time.Duration
 	for r := range requests.All() {
@@ -197,7 +202,7 @@ func (c requestClass) describeRejections(requests batch.Requests, down []outage,
 // wastedFaultDoubts reports faults that began and ended within an outage, and so tested nothing. If
 // an earlier fault was still active when a fault began, the outage is legitimate. Such a fault is
 // reported only if most faults were wasted.
-func wastedFaultDoubts(faults []injectedFault, wasted map[string]timeSpan) []string {
+func wastedFaultDoubts(faults timeline.Faults, wasted map[string]timeSpan) []string {
 	var ids []string
 	var first timeSpan
 	var activeUntil time.Duration

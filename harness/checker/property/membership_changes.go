@@ -18,9 +18,12 @@ type membershipChange struct {
 }
 
 func membershipChanges(h []harness.Op) (all []membershipChange) {
-	for _, op := range lastEvidencePerFault(h) {
-		for _, c := range op.Evidence.Changes {
-			all = append(all, membershipChange{c, op})
+	for _, w := range timeline.Attempts(h) {
+		if w.LastLine == nil {
+			continue
+		}
+		for _, c := range w.LastLine.Evidence.Changes {
+			all = append(all, membershipChange{c, *w.LastLine})
 		}
 	}
 	return all

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/field"
 	"cartwheel/harness/history/timeline"
@@ -49,7 +50,7 @@ func FieldMergeResult(terms harness.Terms, h *batch.History, findings []harness.
 			case verdict == harness.Invalid && len(final.classify(k).Lagging) > 0:
 				fields.Violate()
 			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
-				fields.Exempt("whose earlier write may win under last-write-wins")
+				fields.Exempt(exemption.Replaced)
 			default:
 				fields.Pass()
 				if !k.mayHaveNeededMerge(row, builtIn) {
@@ -65,14 +66,12 @@ func FieldMergeResult(terms harness.Terms, h *batch.History, findings []harness.
 			"--nemesis partition"
 	}
 	if result.Outcome == harness.ClaimHeld && verdict != harness.Valid {
-		return claim.NotExercised(FieldMergeClaim, "the workload did not pass for another reason")
+		return claim.PartlyChecked(result, "the workload did not pass for another reason")
 	}
 	if result.Outcome == harness.ClaimHeld && assumed > 0 {
 		result.Detail += fmt.Sprintf("; for %d of the checked fields, this assumes that your own "+
 			"fault kept writes from replicas, which cartwheel cannot verify", assumed)
 	}
-
-	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result
 }
 

@@ -68,7 +68,7 @@ func findOutages(requests batch.Requests, writes bool) (all []outage) {
 }
 
 // faultFreeSpans returns the periods of the load outside of all faults and their recovery times.
-func faultFreeSpans(faults []injectedFault, recovery, end time.Duration) (free []timeSpan) {
+func faultFreeSpans(faults timeline.Faults, recovery, end time.Duration) (free []timeSpan) {
 	var from time.Duration
 	for _, f := range faults {
 		if to := min(f.Begun, end); to > from {

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/errorkind"
+	"cartwheel/harness/history/timeline"
 )
 
 func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
@@ -38,7 +39,8 @@ func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
 			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "a", Error: "no", ErrorKind: kind},
 			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "b", Error: "no", ErrorKind: errorkind.NotSent},
 		}
-		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{healVerified: true}})
+		healed := harness.Op{Evidence: &harness.Evidence{Injected: 1, Healed: 1, Probes: []harness.Probe{{}}}}
+		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, timeline.Faults{{LastLine: &healed}})
 		if summary := c.check(); c.found.Total() != want || len(c.doubts) != 1-want {
 			t.Errorf("%q: found %q, with the doubts %q", kind, summary, c.doubts)
 		}

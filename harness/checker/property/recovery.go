@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/errorkind"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/storeerror"
 )
@@ -28,7 +29,7 @@ type recoveryCheck struct {
 	history  *batch.History
 	outline  []harness.Op // only the outline, see [batch.History.Outline]
 	requests batch.Requests
-	faults   []injectedFault
+	faults   timeline.Faults
 	nodes    nodestate.States
 	writers  nodestate.WriteOutcomes
 	recovery time.Duration // see [uptime.AllowedRecoveryTime]
@@ -58,13 +59,14 @@ type failedFinalReadKeys struct {
 const unreadKeysNamed = 3
 
 func (l livenessChecker) newRecoveryCheck(
-	h *batch.History, requests batch.Requests, faults []injectedFault,
+	h *batch.History, requests batch.Requests, faults timeline.Faults,
 ) *recoveryCheck {
 	c := &recoveryCheck{
 		history:           h,
 		outline:           h.Outline(),
 		requests:          requests,
 		faults:            faults,
+		lastHeal:          faults.LastHeal(),
 		writers:           nodestate.NewWriteOutcomes(h),
 		recovery:          uptime.AllowedRecoveryTime(l.pace),
 		servedSinceHeal:   make(map[harness.NodeID]bool),
@@ -78,9 +80,6 @@ func (l livenessChecker) newRecoveryCheck(
 	c.nodes, c.unusualWrites = nodestate.FromProbes(c.outline, c.writers), l.unusualWrites
 	if down := c.nodes.UnavailableDamagedNodes(); len(down) > 0 { // a run damages the nodes of only one role
 		c.toleratesDamaged = l.claim.ToleratesDown(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
-	}
-	for _, f := range faults {
-		c.lastHeal = max(c.lastHeal, f.Healed)
 	}
 	for r := range requests.Since(c.lastHeal).Where(batch.Request.Served).All() {
 		c.servedSinceHeal[r.Inv.Node] = true
@@ -189,8 +188,7 @@ func (rc *recoveryCheck) hasTooManyDamagedDown() bool {
 // healed.
 func (rc *recoveryCheck) isUnrecovered(n harness.NodeID) bool {
 	_, kind := rc.lastReadError(n)
-	return len(rc.faults) > 0 && !rc.downBeforeFaults && !rc.servedSinceHeal[n] &&
-		!slices.ContainsFunc(rc.faults, func(f injectedFault) bool { return !f.healVerified }) &&
+	return len(rc.faults) > 0 && !rc.downBeforeFaults && !rc.servedSinceHeal[n] && rc.faults.AreGone() &&
 		kind != errorkind.NoClient
 }
 

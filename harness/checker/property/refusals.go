@@ -29,13 +29,14 @@ func (rc *recoveryCheck) mustAcceptWrites(n harness.NodeID, since time.Duration)
 // excuseForRefusedWrites returns why even a correct store may not take a node's writes, or "".
 func (rc *recoveryCheck) excuseForRefusedWrites(g hangingNode) string {
 	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.MayBeDownFromDamage)
+	mayHaveFilledDisk := rc.faults.With(harness.ImpairsDisk | harness.RunsUserCode).Spans()
 	_, newKeys := nodestate.TemplateWriteForNewKeys(rc.outline)
 	switch {
 	case damaged && !rc.toleratesDamaged:
 		return "the writes may need a node whose data was damaged or lost"
-	case rc.hadFault(harness.SkewsClocks, g.since):
+	case rc.faults.Clocks().WereSkewedBy(g.since):
 		return "the store may be waiting for a clock that was skewed"
-	case storeerror.IsOutOfSpace(g.Error) && !rc.hadFault(harness.ImpairsDisk|harness.RunsUserCode, g.since):
+	case storeerror.IsOutOfSpace(g.Error) && !mayHaveFilledDisk.Overlap(0, g.since):
 		return "the load may have filled the store"
 	case g.RefusesWrites && !newKeys:
 		return "the run could only repeat earlier operations, which the store may rightly refuse"

@@ -49,7 +49,7 @@ func countRepairedWrites(f harness.Finding, h *batch.History) int {
 			for _, n := range lagging {
 				i := slices.IndexFunc(faults, func(w timeline.Window) bool {
 					// The fault must outlast the coordinator's own retries.
-					return w.From <= op.Time && op.Time+cause.ReplicationTime/2 <= w.LastConfirmedActive &&
+					return w.From <= op.Time && op.Time+timeline.ReplicationTime/2 <= w.LastConfirmedActive &&
 						cause.KeepsWriteFrom(w.Fault, op.Node, n)
 				})
 				if i >= 0 {

@@ -6,10 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/replica"
@@ -117,21 +115,13 @@ func describeMissingWrites(counts map[string]int) string {
 
 // withDoubtfulAcknowledgements returns a copy of a history in which the writes that a fault may have
 // kept from a replica are indeterminate.
-func withDoubtfulAcknowledgements(h []harness.Op, faults []timeline.Window, pace harness.TimeLimits) []harness.Op {
-	h = slices.Clone(h)
+func withDoubtfulAcknowledgements(h []harness.Op, faults timeline.Faults, pace harness.TimeLimits) []harness.Op {
+	h, recovery := slices.Clone(h), uptime.AllowedRecoveryTime(pace)
 	for _, c := range calls.OfClients(h) {
-		if c.Done.Kind == harness.OK && c.Inv.Changes() && mayHaveMissedReplica(c.Inv.Time, c.Done.Time, faults, pace) {
+		if c.Done.Kind == harness.OK && c.Inv.Changes() &&
+			faults.MayHaveMissedReplica(c.Inv.Time, c.Done.Time, recovery, timeline.MayTakeSomeCopies) {
 			c.Done.Kind = harness.Info
 		}
 	}
 	return h
-}
-
-// mayHaveMissedReplica reports whether a fault may have kept an acknowledged write from a replica.
-func mayHaveMissedReplica(sent, acked time.Duration, faults []timeline.Window, pace harness.TimeLimits) bool {
-	return slices.ContainsFunc(faults, func(w timeline.Window) bool {
-		mayHaveDestroyedOneCopy := cause.DestroysData(w.Fault) && w.Fault.Name != "all"
-		return sent-uptime.AllowedRecoveryTime(pace) <= w.Healed &&
-			(acked+cause.ReplicationTime >= w.Begun || mayHaveDestroyedOneCopy)
-	})
 }

@@ -59,7 +59,7 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 	loadEnd, waitEnd := finalstate.EndOfLoad(rc.outline), retried.LastFailure.Time
 
 	switch {
-	case len(diskLossesOf(rc.outline)) > 0:
+	case len(timeline.Attempts(rc.outline).DiskLosses()) > 0:
 		return "a fault has damaged or replaced a disk"
 	case !rc.hasReadAnyValue():
 		return "no read has ever returned a value, so the client may be wrong: run 'cartwheel client check'"

@@ -13,16 +13,16 @@ import (
 	"cartwheel/harness/history/timeline"
 )
 
-// NoZonesReason is why a claim about zones is not checked in a run without them.
-const NoZonesReason = "the nodes have no zones: pass --zones"
+// ZoneRecencyName is the name of the checker that [InEachZone] returns.
+const ZoneRecencyName = "zone-recency"
 
 // InEachZone applies a checker of stale reads to what each zone has acknowledged and read, which is
 // [NoStaleReadsInZone]. The claim holds only if it was checked in every zone.
 func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
-	return batch.NewChecker("zone-recency", func(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.NewChecker(ZoneRecencyName, func(ctx context.Context, h *batch.History) harness.Finding {
 		all := harness.Finding{Verdict: harness.Valid}
 		var summaries, unchecked []string
-		exempt := false // reads were skipped after the loss of a disk
+		var exempt map[string]int // of the zones whose reads were skipped after the loss of a disk
 		for _, zone := range terms.Zones.Among(timeline.NodesOf(h.Outline())) {
 			ofZone := h.Map(func(lines []harness.Op) []harness.Op { return historySeenFromZone(zone, terms, lines) })
 			f := batch.Check(ctx, recency, ofZone)
@@ -36,7 +36,8 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 			case f.Verdict == harness.Invalid:
 				return f
 			case f.Claims != nil && f.Claims[0].Outcome != harness.ClaimHeld:
-				unchecked, exempt = append(unchecked, "in zone "+zone+", "+f.Claims[0].Detail), true
+				unchecked = append(unchecked, "in zone "+zone+", "+f.Claims[0].Detail)
+				exempt = claim.SumOfExemptions(exempt, f.Claims[0].Exempt)
 			case f.Unchecked:
 				unchecked = append(unchecked,
 					"in zone "+zone+", no read followed a write that the zone had acknowledged")
@@ -47,9 +48,10 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 		}
 
 		all.Summary, all.Unchecked = strings.Join(summaries, "; "), len(unchecked) > 0
-		if all.Unchecked && (all.Checked > 0 || exempt) { // a zone may rightly be read-only
-			all.Claims = []harness.ClaimResult{claim.NotChecked(string(NoStaleReadsInZone), strings.Join(unchecked, "; "))}
-			all.Claims[0].Unexercised = !exempt
+		if all.Unchecked { // with enough cases this is no doubt, because a zone may rightly be read-only
+			result := claim.NotChecked(string(NoStaleReadsInZone), strings.Join(unchecked, "; "))
+			result.Checked, result.Exempt = all.Checked, exempt
+			all.Claims = []harness.ClaimResult{result}
 		}
 		return all
 	})

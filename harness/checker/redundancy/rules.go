@@ -31,9 +31,6 @@ func IsClaimed(availability string, nodes []harness.NodeID, layout harness.Layou
 	})
 }
 
-// defaultSettleTime is that of a store which states none.
-const defaultSettleTime = 30 * time.Second
-
 // FailoverTime returns how long a store gets to serve without a node. If it must serve, it also
 // gets its time to settle: a store that was just quick enough once must not be accused for being
 // slower later.
@@ -41,5 +38,5 @@ func FailoverTime(limits harness.TimeLimits, mustServe bool) time.Duration {
 	if !mustServe {
 		return uptime.AllowedRecoveryTime(limits)
 	}
-	return uptime.AllowedRecoveryTime(limits) + cmp.Or(limits.Settle, defaultSettleTime)
+	return uptime.AllowedRecoveryTime(limits) + cmp.Or(limits.Settle, harness.DefaultSettle)
 }

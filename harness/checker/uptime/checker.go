@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
@@ -97,7 +98,7 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 		history:     h,
 		requests:    requests,
 		faults:      timeline.Windows(h.Shared()),
-		periods:     steadyPeriods(p, h.Shared(), requests, AllowedRecoveryTime(p.Terms.TimeLimits)),
+		periods:     steadyPeriods(p, h.Shared(), requests),
 		overloads:   overloadsOf(h.Shared()),
 		reliable:    map[string]bool{},
 		firstServed: map[requestStream]time.Duration{},
@@ -130,14 +131,14 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 // totalOutageWarnings reports the first total outage under a fault that left a majority connected.
 func (c *availabilityCheck) totalOutageWarnings() []string {
 	for _, s := range c.periods {
-		if len(s.faults) == 0 || s.lastingFault != nil || c.overloads.overlap(s.from, s.to, true) {
+		if len(s.Faults) == 0 || s.LastingFault != nil || c.overloads.overlap(s.From, s.To, true) {
 			continue
 		}
 		required := s.requiredRequests(c.requests, Claim{majority: true}, c.plan)
 		if class := c.totalOutageClass(s, required); class != "" {
 			return []string{fmt.Sprintf("no node served a %s from %s to %s %s, although a majority "+
 				"was connected: if the store should stay available, pass --availability majority; "+
-				"if not, --availability none", class, story.Time(s.from), story.Time(s.to), s.describeFaults())}
+				"if not, --availability none", class, story.Time(s.From), story.Time(s.To), s.describeFaults())}
 		}
 	}
 	return nil
@@ -157,21 +158,21 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	for _, s := range c.periods {
 		own := s.requiredRequests(c.requests, c.claim, c.plan)
 		required += own.Count()
-		if !own.IsEmpty() && len(s.faults) > 0 {
+		if !own.IsEmpty() && len(s.Faults) > 0 {
 			underFaults++
-			if s.lastingFault == nil {
+			if s.LastingFault == nil {
 				clean++
 			}
-			for _, w := range s.faults {
+			for _, w := range s.Faults {
 				checked[w.Fault.ID] = true
 			}
 		}
 
-		if s.lastingFault == nil {
+		if s.LastingFault == nil {
 			timed = append(timed, own)
 		}
 		if o, found := c.outageIn(s, own); found {
-			if outages = append(outages, o); len(s.faults) > 0 && s.lastingFault == nil {
+			if outages = append(outages, o); len(s.Faults) > 0 && s.LastingFault == nil {
 				brief++
 			}
 		} else {
@@ -184,6 +185,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string
+	doubtKind := doubt.Overloaded
 	for _, late := range leads {
 		warnings = append(warnings, late.Text+" long after notice, but served later ones: raise "+
 			"--fault-time to see whether that is an outage")
@@ -191,17 +193,22 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 
 	summary := ""
 	for _, o := range outages {
-		repeated := recurs || o.lastingFault != nil && len(outages) > 1
+		repeated := recurs || o.LastingFault != nil && len(outages) > 1
 		switch {
 		case !repeated && !o.isSustained(c.plan.Terms.TimeLimits.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
-			leads = append(leads, harness.Lead{Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from})
-		case o.lastingFault != nil:
+			leads = append(leads, harness.Lead{Kind: harness.LeadShortOutage, Text: o.summary(), At: o.From})
+		case o.LastingFault != nil && o.LastingFault.CanStay():
+			doubtKind, doubts = doubt.NotServing, append(doubts[:0], fmt.Sprintf("%s, soon after %s (%s) had ended: if "+
+				"the store needs longer to count on its new members, let the command in membership.settled wait for that",
+				o.summary(), o.LastingFault.ID, story.Fault(*o.LastingFault)))
+		case o.LastingFault != nil:
 			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s): "+
 				"run again without that kind of fault",
-				o.summary(), o.lastingFault.ID, story.Fault(*o.lastingFault)))
+				o.summary(), o.LastingFault.ID, story.Fault(*o.LastingFault)))
 		case c.overloadExplains(o):
+			doubtKind = doubt.Overloaded
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
 			violations = append(violations, o)
@@ -222,7 +229,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults",
 		c.claim, story.Count(required, "request", "requests"), story.Count(underFaults, "period", "periods")),
 		doubts, map[string]float64{"owed": float64(required)})
-	f = doubt.IfUnknown(f, doubt.Overloaded)
+	f = doubt.IfUnknown(f, doubtKind)
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
 
@@ -232,11 +239,11 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 		f.Summary = fmt.Sprintf("%s (the claim is %s)", summary, c.claim)
 		result = harness.ClaimResult{Name: claimName, Outcome: harness.ClaimViolated, Detail: f.Summary}
 	case len(unexplained) > 0:
-		result = claim.NotChecked(claimName, unexplained[0])
+		result = claim.Undecided(claimName, unexplained[0])
 	case len(warnings) > 0 && brief > 0 && brief == clean: // no fault has passed without an outage
-		result = claim.NotChecked(claimName, warnings[0])
+		result = claim.Undecided(claimName, warnings[0])
 	case len(warnings) > 0:
-		result = claim.NotExercised(claimName, warnings[0])
+		result = claim.NotChecked(claimName, warnings[0])
 	case result.Outcome == harness.ClaimHeld:
 		f.Properties = []string{claimName}
 	}
@@ -249,30 +256,20 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	return f
 }
 
-// claimName is the name of the availability claim in a run's list of claims.
-const claimName = "availability"
-
-// claimResultWithoutOutage returns the result of the claim if there was no outage. Whether a fault
-// tests the claim depends only on the fault's kind and length, which the run's flags decide. An
-// unchecked claim therefore counts as not exercised.
+// claimResultWithoutOutage returns the result of the claim if there was no outage.
 func (c *availabilityCheck) claimResultWithoutOutage(checked map[string]bool) harness.ClaimResult {
 	faults := claim.CaseCounter{Name: claimName, Singular: "fault", Plural: "faults"}
 	for _, w := range c.faults {
 		switch {
 		case checked[w.Fault.ID]:
 			faults.Pass()
-		case !isStopOrSymmetricCut(w.Fault):
-			faults.Exempt("of a kind that the claim does not cover")
-		case w.LastConfirmedActive <= w.From+c.plan.Terms.TimeLimits.Notice:
-			faults.Exempt("no longer than notice")
+		case w.IsStopOrSymmetricCut() && w.LastConfirmedActive <= w.From+c.plan.Terms.TimeLimits.Notice:
+			faults.Exempt(exemption.ShortFault)
 		default:
-			faults.Exempt("under which no request had to be served")
+			faults.Exempt(exemption.NoServiceClaimed)
 		}
 	}
-
-	result := faults.Result("partition, pause or kill a minority for longer than notice")
-	result.Unexercised = result.Outcome == harness.ClaimNotChecked
-	return result
+	return faults.Result("partition, pause or kill a minority for longer than notice")
 }
 
 // checkLatency collects the slow requests if there are more than the percentile allows. Chance

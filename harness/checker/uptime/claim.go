@@ -15,6 +15,7 @@ type Claim struct {
 	majority          bool // every node that reaches a majority must serve
 	hasAwayLimit      bool // a node must serve unless it fails to reach more than "away" nodes
 	unreachableMax    int
+	peersMin          int  // a node must serve if it reaches so many others; 0: not claimed
 	toleratesZoneLoss bool // a node must serve if all nodes that it cannot reach are in one other zone
 
 	percentile float64 // 0: no latency is claimed
@@ -23,6 +24,7 @@ type Claim struct {
 
 var (
 	awayWord    = regexp.MustCompile(`^away=(\d{1,3})$`)
+	peersWord   = regexp.MustCompile(`^peers=([1-9]\d{0,2})$`)
 	latencyWord = regexp.MustCompile(`^p(\d{1,2}(?:\.\d+)?)=(.+)$`)
 )
 
@@ -31,16 +33,18 @@ var (
 //	majority      nodes that reach a majority of the cluster must serve
 //	away=K        nodes that reach all but K others must serve
 //	away=zone     so must those that reach all but the nodes of one other zone
+//	peers=K       nodes that reach at least K others must serve, as with sloppy quorums
 //	live          all nodes that run must serve
 //	none          the store gives no such guarantee
 //	p99.9=300ms   that percentile of those nodes' requests must not take longer
 //
-// With both majority and away, a node must serve only if both conditions hold.
+// With several of majority, away and peers, a node must serve only if all conditions hold.
 func Parse(text string) (c Claim, err error) {
 	bad := func(why string) (Claim, error) { return Claim{}, fmt.Errorf("%q: %s", text, why) }
 	words := strings.Fields(strings.ReplaceAll(strings.ToLower(text), ",", " "))
 	for _, word := range words {
 		away, latency := awayWord.FindStringSubmatch(word), latencyWord.FindStringSubmatch(word)
+		peers := peersWord.FindStringSubmatch(word)
 		switch {
 		case word == "none" && len(words) == 1:
 			c.none = true
@@ -53,6 +57,8 @@ func Parse(text string) (c Claim, err error) {
 		case away != nil && !c.hasAwayLimit:
 			c.hasAwayLimit = true
 			c.unreachableMax, _ = strconv.Atoi(away[1]) // cannot fail: the pattern matched digits
+		case peers != nil && c.peersMin == 0:
+			c.peersMin, _ = strconv.Atoi(peers[1]) // the pattern matched digits
 		case latency != nil && c.percentile == 0:
 			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // the pattern matched a number
 			c.latency, err = time.ParseDuration(latency[2])
@@ -60,14 +66,14 @@ func Parse(text string) (c Claim, err error) {
 				return bad("write a percentile and a time, as in p99.9=300ms")
 			}
 		default:
-			return bad("write majority, away=K, away=zone, live or none; one latency may follow, as in " +
+			return bad("write majority, away=K, away=zone, peers=K, live or none; one latency may follow, as in " +
 				"majority,p99.9=300ms")
 		}
 	}
 
 	switch {
-	case c.allLiveMustServe && (c.majority || c.hasAwayLimit || c.toleratesZoneLoss):
-		return bad("live does not go with majority or away")
+	case c.allLiveMustServe && (c.majority || c.hasAwayLimit || c.toleratesZoneLoss || c.peersMin > 0):
+		return bad("live does not go with majority, away or peers")
 	case c.percentile > 0 && !c.RequiresService():
 		return bad("say which nodes must serve, as in majority," + words[0])
 	}
@@ -76,7 +82,7 @@ func Parse(text string) (c Claim, err error) {
 
 // RequiresService reports whether any node must serve.
 func (c Claim) RequiresService() bool {
-	return c.allLiveMustServe || c.majority || c.hasAwayLimit || c.toleratesZoneLoss
+	return c.allLiveMustServe || c.majority || c.hasAwayLimit || c.toleratesZoneLoss || c.peersMin > 0
 }
 
 // LimitsLatency reports whether the claim has a percentile of latency.
@@ -85,20 +91,40 @@ func (c Claim) LimitsLatency() bool { return c.percentile > 0 }
 // ToleratesDown reports whether the remaining nodes of a cluster must serve while the given number
 // of its nodes are down.
 func (c Claim) ToleratesDown(nodes, down int) bool {
-	return c.RequiresService() && nodes-down >= c.minReachableNodes(nodes)
+	return c.ToleratesDownAfterChange(nodes, nodes, down)
 }
 
-// minReachableNodes returns how many nodes, itself included, a node must reach before it has to
-// serve, regardless of their zones.
-func (c Claim) minReachableNodes(nodes int) int {
-	need := 1
-	if c.majority {
-		need = nodes/2 + 1
+// ToleratesDownAfterChange is [Claim.ToleratesDown] for a cluster that began with another number of
+// members. The user has made the claim for that first size, so a larger cluster need not do without
+// more nodes, and a smaller one need not serve with fewer than away allows.
+func (c Claim) ToleratesDownAfterChange(initial, members, down int) bool {
+	reached := members - down
+	switch {
+	case !c.RequiresService(), reached <= c.peersMin:
+		return false
+	case c.majority && 2*down >= min(initial, members):
+		return false
+	case c.hasAwayLimit || c.toleratesZoneLoss:
+		return reached >= max(initial, members)-c.unreachableMax
 	}
-	if c.hasAwayLimit || c.toleratesZoneLoss {
-		need = max(need, nodes-c.unreachableMax)
+	return true
+}
+
+// The names of the claims in a run's list of claims.
+const (
+	claimName     = "availability"
+	zoneClaimName = claimName + " without a zone"
+)
+
+// Names returns the names under which a run lists the claim.
+func (c Claim) Names() (names []string) {
+	if c.RequiresService() {
+		names = append(names, claimName)
 	}
-	return need
+	if c.toleratesZoneLoss {
+		names = append(names, zoneClaimName)
+	}
+	return names
 }
 
 // String returns the claim in the syntax of [Parse].
@@ -114,6 +140,7 @@ func (c Claim) String() string {
 	add(c.majority, "majority")
 	add(c.hasAwayLimit, fmt.Sprint("away=", c.unreachableMax))
 	add(c.toleratesZoneLoss, "away=zone")
+	add(c.peersMin > 0, fmt.Sprint("peers=", c.peersMin))
 	add(c.percentile > 0, "p"+strconv.FormatFloat(c.percentile, 'f', -1, 64)+"="+c.latency.String())
 	return strings.Join(words, ",")
 }

@@ -20,6 +20,7 @@
 // node that serves nothing at all counts. If the runner found its machine overloaded during a
 // period, a violation there makes the run unknown.
 //
-// A node counts as away after damage to its disk or a change of its membership, until the end of
-// the run. Nodes that have joined do not count.
+// A node counts as away after damage to its disk, until the end of the run. After a change of members
+// the claim applies to the new members. An outage within the time to settle after the change makes
+// the run unknown, because a new member may still be catching up.
 package uptime

@@ -67,14 +67,14 @@ func (c *availabilityCheck) outageIn(s steadyPeriod, required batch.Requests) (o
 	down := make(map[requestStream]bool)
 	o.failed = required.Where(func(r batch.Request) bool { return !r.Served() && down[streamOf(r)] })
 	o.steadyPeriod = s
-	for _, n := range c.plan.Nodes {
+	for _, n := range s.Members {
 		for _, class := range []string{"write", "read"} {
 			current := requestStream{n, class}
 			own := required.Where(current.has)
 			if failures[current] == 0 || !c.hadServedSinceRestart(current, s) {
 				continue
 			}
-			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.failsBeyondRecoveryTime(own)) {
+			if !c.stillFails(own, class) && (len(s.Faults) > 0 || !c.failsBeyondRecoveryTime(own)) {
 				continue
 			}
 			if o.class != "" && o.class != class {
@@ -143,27 +143,27 @@ func (c *availabilityCheck) failsBeyondRecoveryTime(own batch.Requests) bool {
 func (c *availabilityCheck) hadServedSinceRestart(own requestStream, s steadyPeriod) bool {
 	var restarted time.Duration
 	for _, w := range c.faults {
-		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.from && slices.Contains(w.Fault.Nodes, own.node) {
+		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.From && slices.Contains(w.Fault.Nodes, own.node) {
 			restarted = max(restarted, w.From)
 		}
 	}
 
 	firstServed, hasServed := c.firstServed[own]
 	from := max(restarted, firstServed)
-	return hasServed && c.requests.Overlapping(from, s.to).Since(from).Where(own.has).Contains(batch.Request.Served)
+	return hasServed && c.requests.Overlapping(from, s.To).Since(from).Where(own.has).Contains(batch.Request.Served)
 }
 
 // isSustained reports whether an outage lasted too long to be one slow failover.
 func (o outage) isSustained(notice time.Duration) bool {
 	return o.failed.Contains(func(r batch.Request) bool {
-		return r.Inv.Time >= o.from+max(sustainedMin, notice)
+		return r.Inv.Time >= o.From+max(sustainedMin, notice)
 	})
 }
 
 // lateFailureLeads returns a lead if requests failed far into a period without an outage. Clients
 // whose requests hang send so few requests that one late success can pass for a recovery.
 func (c *availabilityCheck) lateFailureLeads(s steadyPeriod, required batch.Requests) []harness.Lead {
-	late := required.Since(s.from + max(sustainedMin, c.plan.Terms.TimeLimits.Notice))
+	late := required.Since(s.From + max(sustainedMin, c.plan.Terms.TimeLimits.Notice))
 	o := outage{steadyPeriod: s, class: "request"}
 	for r := range late.All() {
 		o.attempts++
@@ -173,11 +173,11 @@ func (c *availabilityCheck) lateFailureLeads(s steadyPeriod, required batch.Requ
 		}
 	}
 
-	if o.failures < failuresMin || len(s.faults) == 0 {
+	if o.failures < failuresMin || len(s.Faults) == 0 {
 		return nil
 	}
 	o.nodes = slices.Compact(slices.Sorted(slices.Values(o.nodes)))
-	return []harness.Lead{{Kind: harness.LeadSlowRecovery, Text: o.summary(), At: s.from}}
+	return []harness.Lead{{Kind: harness.LeadSlowRecovery, Text: o.summary(), At: s.From}}
 }
 
 // FailoverTimeMax returns the time from the start of a fault after which a request that begins must
@@ -204,11 +204,11 @@ func (o outage) summary() string {
 }
 
 func (s steadyPeriod) describeFaults() string {
-	if len(s.faults) == 0 {
+	if len(s.Faults) == 0 {
 		return "without any fault"
 	}
 	var names []string
-	for _, w := range s.faults {
+	for _, w := range s.Faults {
 		names = append(names, fmt.Sprintf("%s (%s)", w.Fault.ID, story.Fault(w.Fault)))
 	}
 	return "under " + strings.Join(names, " and ")
@@ -220,15 +220,15 @@ func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
 		Key: last.Inv.Key,
 		Ops: []int{last.Inv.Index, last.Done.Index},
 		Story: []string{
-			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
+			fmt.Sprintf("From %s to %s, %s.", story.Time(o.From), story.Time(o.To), o.summary()),
 			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.",
-				last.Inv.Node, story.Nodes(o.reach.ReachableFrom(last.Inv.Node)), claim),
+				last.Inv.Node, story.Nodes(o.Reach.ReachableFrom(last.Inv.Node)), claim),
 			fmt.Sprintf("%s, called at %s, still failed: %s.",
 				story.Subject(h.Invocation(last)), story.Time(last.Inv.Time), last.Done.Error),
 		},
 	}
 
-	for _, w := range o.faults {
+	for _, w := range o.Faults {
 		a.Faults = append(a.Faults, w.Fault.ID)
 	}
 	return a
@@ -238,7 +238,7 @@ func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
 // were tried on all nodes that reach a majority. It returns "" if there is none.
 func (c *availabilityCheck) totalOutageClass(s steadyPeriod, required batch.Requests) string {
 	served, failed := make(map[string]bool), make(map[string]int)
-	for r := range c.requests.Between(s.from, s.to).All() {
+	for r := range c.requests.Between(s.From, s.To).All() {
 		served[streamOf(r).class] = served[streamOf(r).class] || r.Served()
 	}
 

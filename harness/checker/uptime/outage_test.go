@@ -11,10 +11,10 @@ import (
 
 func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T) {
 	c := availabilityCheck{reliable: map[string]bool{"write": true}}
-	paused := steadyPeriod{to: 10 * time.Second, faults: make([]timeline.Window, 1)}
+	paused := steadyPeriod{timeline.SteadyPeriod{To: 10 * time.Second, Faults: make(timeline.Faults, 1)}}
 	for recovered, want := range map[time.Duration]int{3 * time.Second: 0, 9 * time.Second: 1} {
 		var puts []harness.Op
-		for at := time.Duration(0); at < paused.to; at += time.Second {
+		for at := time.Duration(0); at < paused.To; at += time.Second {
 			put := harness.Op{F: harness.Put, Node: "n1", Time: at, Kind: harness.OK}
 			if at < recovered {
 				put.Kind, put.Error = harness.Info, "timeout"
@@ -46,7 +46,7 @@ func TestRunWithoutFaultsCanViolateTheClaimButNotConfirmIt(t *testing.T) {
 		}
 
 		f := Checker().(harness.PlanAware).WithPlan(plan).Check(t.Context(), h)
-		if got := f.Claims[0]; got.Outcome != want || got.Missed() {
+		if got := f.Claims[0]; got.Outcome != want || got.Undecided {
 			t.Errorf("puts end with %s: got %+v, want %s", outcome, got, want)
 		}
 	}

@@ -41,26 +41,26 @@ func (all overloadPeriods) overlap(from, to time.Duration, severely bool) bool {
 func (c *availabilityCheck) overloadExplains(o outage) bool {
 	const sampling = time.Second // sampling may make an overload seem this much longer
 	pace := c.plan.Terms.TimeLimits
-	from := o.from - AllowedRecoveryTime(pace)
-	if !c.overloads.overlap(from, o.to, true) {
+	from := o.From - AllowedRecoveryTime(pace)
+	if !c.overloads.overlap(from, o.To, true) {
 		return false
 	}
 
-	if len(o.faults) == 1 {
-		earlier := c.requests.Between(from, o.faults[0].Begun)
+	if len(o.Faults) == 1 {
+		earlier := c.requests.Between(from, o.Faults[0].Begun)
 		if earlier.Count() >= baselineRequestsMin && !earlier.Contains(hasFailed) {
-			from = max(from, min(o.from, o.faults[0].From+sampling))
+			from = max(from, min(o.From, o.Faults[0].From+sampling))
 		}
 	}
 
 	calm := o.steadyPeriod
 	for _, overload := range c.overloads {
 		if overload.Severe && overload.To >= from {
-			calm.to = min(calm.to, overload.From)
+			calm.To = min(calm.To, overload.From)
 		}
 	}
 
-	if calm.to <= calm.from {
+	if calm.To <= calm.From {
 		return true
 	}
 	before, found := c.outageIn(calm, calm.requiredRequests(c.requests, c.claim, c.plan))

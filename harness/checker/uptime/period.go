@@ -1,6 +1,7 @@
 package uptime
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -16,117 +17,46 @@ func requestsWithoutScans(h *batch.History) batch.Requests {
 	return h.Requests().Ended().Where(func(r batch.Request) bool { return !r.Inv.IsScan })
 }
 
-// A steadyPeriod is a time in which the same faults were active, and the store had time to notice
-// them.
-type steadyPeriod struct {
-	from, to time.Duration
-	faults   []timeline.Window
-	reach    *timeline.Reach
-
-	// lastingFault is an earlier fault whose effects last beyond its heal, or nil. Such a fault may
-	// explain an outage.
-	lastingFault *harness.Fault
-	absentNodes  []harness.NodeID // nodes that such faults may have taken out of service
-}
-
-// noteLastingEffects notes the lasting effects of a fault that was healed before the period.
-func (s *steadyPeriod) noteLastingEffects(f harness.Fault) {
-	removes := f.Does(harness.ChangesMembers) || f.LeavesDamage() || f.DiskLoss() != harness.NoDiskLoss
-	if removes || f.Does(harness.SkewsClocks) {
-		s.lastingFault = &f
-	}
-	for _, n := range f.Nodes {
-		if removes && !slices.Contains(s.absentNodes, n) {
-			s.absentNodes = append(s.absentNodes, n)
-		}
-	}
-}
+// A steadyPeriod applies claims to a period of the timeline.
+type steadyPeriod struct{ timeline.SteadyPeriod }
 
 // warmUp is how long clients may take to start and connect.
 const warmUp = time.Second
 
-// steadyPeriods returns the steady periods of a run in which it is clear who reaches whom.
-func steadyPeriods(
-	p harness.Plan, h []harness.Op, requests batch.Requests, recovery time.Duration,
-) (all []steadyPeriod) {
-	t := timeline.New(p.Nodes, h)
+func steadyPeriods(p harness.Plan, h []harness.Op, requests batch.Requests) (all []steadyPeriod) {
 	last, _ := requests.Last()
-	end := last.Inv.Time
-	changes := []time.Duration{0}
-	for _, w := range t.Windows {
-		changes = append(changes, w.From, w.To)
+	limits := p.Terms.TimeLimits
+	options := timeline.PeriodOptions{
+		Nodes: p.Nodes, From: warmUp, To: last.Inv.Time,
+		Notice: limits.Notice, Recovery: AllowedRecoveryTime(limits), Settle: cmp.Or(limits.Settle, harness.DefaultSettle),
+		HaveServed: func(nodes []harness.NodeID, from, to time.Duration) bool {
+			return hasEveryNodeServed(requests.Between(from, to), nodes)
+		},
 	}
 
-	for _, op := range h { // nothing is checked after a fault that went wrong
-		if op.Evidence != nil && len(op.Evidence.Problems) > 0 && !op.Evidence.Missed {
-			end = min(end, op.Fault.Start)
-		}
-	}
-
-	slices.Sort(changes)
-	for _, change := range slices.Compact(changes) {
-		s, clear := steadyPeriod{from: max(change, warmUp), to: end}, true
-		for _, w := range t.Windows {
-			switch {
-			case w.To <= change:
-				s.noteLastingEffects(w.Fault)
-				if w.To+recovery > s.from && !hasEveryNodeServed(requests, p.Nodes, w.To, change) {
-					s.from = w.To + recovery
-				}
-			case w.From > change:
-				s.to = min(s.to, w.Begun)
-			default:
-				s.from, s.to = max(s.from, w.From+p.Terms.TimeLimits.Notice), min(s.to, w.LastConfirmedActive)
-				s.faults, clear = append(s.faults, w), clear && isStopOrSymmetricCut(w.Fault)
-			}
-		}
-
-		if s.from >= s.to || !clear {
-			continue
-		}
-		s.reach = t.During(s.from, s.to)
-
-		// Where two nodes reach a third but not each other, no store says who must serve.
-		tangled := slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool { return !s.reach.Isolated(n) })
-		if !s.reach.Uncertain && !tangled {
-			all = append(all, s)
-		}
+	for _, s := range timeline.Attempts(h).SteadyPeriods(options) {
+		all = append(all, steadyPeriod{s})
 	}
 	return all
 }
 
-// isStopOrSymmetricCut reports whether a fault only stops nodes, or blocks links in both
-// directions.
-func isStopOrSymmetricCut(f harness.Fault) bool {
-	oneWay := func(l harness.Link) bool {
-		return !slices.Contains(f.Links, harness.Link{From: l.To, To: l.From})
-	}
-	return f.Does(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) &&
-		!slices.ContainsFunc(f.Links, oneWay)
-}
-
-// hasEveryNodeServed reports whether every node served a request in an interval, which shows that
-// the cluster had recovered.
-func hasEveryNodeServed(requests batch.Requests, nodes []harness.NodeID, from, to time.Duration) bool {
-	served := make(map[harness.NodeID]bool)
-	for r := range requests.Between(from, to).All() {
-		if len(served) == len(nodes) {
-			break
-		}
-		if r.Served() {
-			served[r.Inv.Node] = true
+func hasEveryNodeServed(requests batch.Requests, nodes []harness.NodeID) bool {
+	silent := slices.Clone(nodes)
+	for r := range requests.Where(batch.Request.Served).All() {
+		if silent = slices.DeleteFunc(silent, func(n harness.NodeID) bool { return n == r.Inv.Node }); len(silent) == 0 {
+			return true
 		}
 	}
-	return len(served) == len(nodes)
+	return false
 }
 
 // requiredRequests returns the period's requests to nodes that must serve under a claim.
 func (s steadyPeriod) requiredRequests(requests batch.Requests, c Claim, p harness.Plan) batch.Requests {
 	must := make(map[harness.NodeID]bool)
-	during := requests.Overlapping(s.from, s.to)
+	during := requests.Overlapping(s.From, s.To)
 	hung := s.hungNodes(during)
 	ended := during.Where(func(r batch.Request) bool {
-		return r.Done.Time <= s.to && (r.Inv.Time >= s.from || hung[r.Inv.Node] && !r.Served())
+		return r.Done.Time <= s.To && (r.Inv.Time >= s.From || hung[r.Inv.Node] && !r.Served())
 	})
 
 	return ended.Where(func(r batch.Request) bool {
@@ -141,26 +71,25 @@ func (s steadyPeriod) requiredRequests(requests batch.Requests, c Claim, p harne
 // mustServe reports whether a node reaches as many nodes as the claim requires. If the nodes have
 // roles, it must reach that many in each role, except that a gateway needs no other gateway.
 func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
-	if slices.Contains(s.absentNodes, n) {
+	if !s.CanServe(n) {
 		return false
 	}
 	if c.toleratesZoneLoss && s.isLossWithinOtherZone(p, n) {
-		c = Claim{majority: c.majority}
-	}
-	if len(p.Layout.Roles) == 0 {
-		return s.reach.MustServe(n, c.minReachableNodes(len(p.Nodes))+len(s.absentNodes), false)
+		c = Claim{allLiveMustServe: true, majority: c.majority, peersMin: c.peersMin}
 	}
 
-	for _, role := range p.Layout.Roles {
-		reached := slices.DeleteFunc(slices.Clone(role.Nodes), func(other harness.NodeID) bool {
-			return !s.reach.CanReach(n, other) || slices.Contains(s.absentNodes, other)
-		})
-		needed := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
-		if needed && len(reached) < c.minReachableNodes(len(role.Nodes)) {
-			return false
-		}
+	away := s.UnreachableFrom(n)
+	if len(p.Layout.Roles) == 0 {
+		return c.ToleratesDownAfterChange(len(p.Nodes), len(s.Members), len(away))
 	}
-	return s.reach.MustServe(n, 1, false)
+
+	return !slices.ContainsFunc(p.Layout.Roles, func(role harness.ServiceRole) bool {
+		lacking := slices.DeleteFunc(slices.Clone(role.Nodes), func(other harness.NodeID) bool {
+			return slices.Contains(s.Members, other) && !slices.Contains(away, other)
+		})
+		isNeeded := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
+		return isNeeded && !c.ToleratesDown(len(role.Nodes), len(lacking))
+	})
 }
 
 // hungNodes returns the nodes that served nothing in the period, and at its end had left a request
@@ -168,10 +97,10 @@ func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool 
 // it count too, because a period may be too short for a request to begin and time out within it.
 func (s steadyPeriod) hungNodes(requests batch.Requests) map[harness.NodeID]bool {
 	served, stalled := make(map[harness.NodeID]bool), make(map[harness.NodeID]bool)
-	for r := range requests.Since(s.from).All() {
+	for r := range requests.Since(s.From).All() {
 		switch n := r.Inv.Node; {
-		case r.Done.Time > s.to:
-			stalled[n] = stalled[n] || r.Inv.Time <= s.to-hangMin
+		case r.Done.Time > s.To:
+			stalled[n] = stalled[n] || r.Inv.Time <= s.To-hangMin
 		case r.Served():
 			served[n] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 )
 
@@ -28,21 +29,19 @@ func (c *CaseCounter) Violate() {
 	c.violated++
 }
 
-// Exempt counts a case that could not have violated the claim. The reason follows a number, as in
-// "12 that may have expired", and must be the same text for all cases that it applies to.
-func (c *CaseCounter) Exempt(reason string) {
+// Exempt counts a case that could not have violated the claim.
+func (c *CaseCounter) Exempt(id exemption.ID) {
 	if c.exempt == nil {
 		c.exempt = make(map[string]int)
 	}
-	c.exempt[reason]++
+	c.exempt[string(id)]++
 }
 
 // Result returns the result of the claim. advice tells the user what to do if the claim was not
-// checked. The caller sets the result's Unexercised field if the run's own flags prevented the
-// check.
+// checked.
 func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}
-	total := c.total()
+	total := c.checked + countExempt(c.exempt)
 
 	checked := story.Count(c.checked, c.Singular, c.Plural)
 	exempt := story.With("; exempt: ", formatExemptions(c.exempt))
@@ -53,7 +52,7 @@ func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	case total == 0:
 		r.Outcome = harness.ClaimNotChecked
 		r.Detail = "there were no " + c.Plural + story.With("; ", advice)
-	case c.checked*checkedOneIn < total:
+	case !HasEnoughCases(c.checked, c.exempt):
 		r.Outcome = harness.ClaimNotChecked
 		r.Detail = fmt.Sprintf("%d of %s could be checked%s%s",
 			c.checked, story.Count(total, c.Singular, c.Plural), exempt, story.With("; ", advice))
@@ -64,22 +63,32 @@ func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	return r
 }
 
-// total returns the number of cases, with the exempt ones.
-func (c *CaseCounter) total() int {
-	total := c.checked
-	for _, n := range c.exempt {
-		total += n
-	}
-	return total
+// HasEnoughCases reports whether a claim without a violation has held.
+func HasEnoughCases(checked int, exempt map[string]int) bool {
+	return checked > 0 && checked*checkedOneIn >= checked+countExempt(exempt)
 }
 
-// NotChecked returns the result of a claim that the run should have checked, but did not. why gives
-// the cause, and tells the user what to do about it.
+// NotChecked returns the result of a claim for which the run had no case.
 func NotChecked(name, why string) harness.ClaimResult {
 	return harness.ClaimResult{Name: name, Outcome: harness.ClaimNotChecked, Detail: why}
 }
 
-// NotExercised returns the result of a claim that the run's own flags do not exercise.
+// PartlyChecked turns a result that has held into one whose cases were not of every sort.
+func PartlyChecked(held harness.ClaimResult, why string) harness.ClaimResult {
+	held.Outcome, held.Detail = harness.ClaimNotChecked, why
+	return held
+}
+
+// Undecided returns the result of a claim that the store may have violated, or whose check has not
+// worked. why gives the cause, and tells the user what to do about it.
+func Undecided(name, why string) harness.ClaimResult {
+	r := NotChecked(name, why)
+	r.Undecided = true
+	return r
+}
+
+// NotExercised returns the result of something that is no claim of the store, and that the run has not
+// tested, such as a form of keys. Checkers do not use it.
 func NotExercised(name, why string) harness.ClaimResult {
 	r := NotChecked(name, why)
 	r.Unexercised = true

@@ -1,7 +1,6 @@
-// Package claim helps checkers to give the results of their claims, see [harness.ClaimResult].
+// Package claim helps checkers to report their claims, see [harness.ClaimResult].
 //
-// A checker that exempts some cases counts them with a [CaseCounter]. If nearly all cases were
-// exempt, the checker has not checked its claim, even though it found no violation. The runner
-// collects the claims of all findings in one list, from which the verdict, the reports, hunts and
-// regression tests derive.
+// A checker counts the cases of a claim with a [CaseCounter]. If nearly all cases were exempt, it has
+// not checked the claim, even though it found no violation. Whether that makes the run unknown is not
+// the checker's decision: package verdict plans which claims a run must check.
 package claim

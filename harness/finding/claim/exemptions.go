@@ -8,40 +8,46 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/exemption"
 )
 
 // describedExemptionsMax is how many claims a summary of exemptions names.
 const describedExemptionsMax = 3
 
 // DescribeExemptions says how many cases of the claims that have held were exempt, and mostly why.
-// It names the claims with the largest shares, and adds up those of one name. Without exemptions it
-// returns "".
+// It adds up the claims of one name, and names those with the largest shares. It returns "" if no
+// share reaches one in twenty.
 func DescribeExemptions(claims []harness.ClaimResult) string {
-	byName := make(map[string]*CaseCounter)
-	for _, c := range claims {
-		if c.Outcome != harness.ClaimHeld {
-			continue
-		}
-		sum := cmp.Or(byName[c.Name], &CaseCounter{Name: c.Name, exempt: make(map[string]int)})
-		sum.checked += c.Checked
-		for reason, n := range c.Exempt {
-			sum.exempt[reason] += n
-		}
-		byName[c.Name] = sum
+	type caseSum struct {
+		name         string
+		exempt       map[string]int
+		total, count int // of all cases, and of the exempt ones
 	}
 
-	maps.DeleteFunc(byName, func(_ string, c *CaseCounter) bool { return c.total() == c.checked })
-	sums := slices.SortedFunc(maps.Values(byName), func(a, b *CaseCounter) int {
-		return cmp.Or(cmp.Compare(a.checked*b.total(), b.checked*a.total()), cmp.Compare(a.Name, b.Name))
+	byName := make(map[string]caseSum)
+	for _, c := range claims {
+		c.Exempt = maps.Clone(c.Exempt)
+		delete(c.Exempt, string(exemption.StoppedNode)) // that exit is what the fault is for
+		if sum, count := byName[c.Name], countExempt(c.Exempt); c.Outcome == harness.ClaimHeld {
+			byName[c.Name] = caseSum{
+				c.Name, SumOfExemptions(sum.exempt, c.Exempt), sum.total + c.Checked + count, sum.count + count,
+			}
+		}
+	}
+
+	maps.DeleteFunc(byName, func(_ string, s caseSum) bool { return s.count == 0 || s.count*checkedOneIn < s.total })
+	sums := slices.SortedFunc(maps.Values(byName), func(a, b caseSum) int {
+		return cmp.Or(cmp.Compare(b.count*a.total, a.count*b.total), cmp.Compare(a.name, b.name))
 	})
 
 	var parts []string
-	for _, c := range sums[:min(len(sums), describedExemptionsMax)] {
-		reason := reasonsByFrequency(c.exempt)[0]
-		if len(c.exempt) > 1 {
-			reason = fmt.Sprint(c.exempt[reason], " ", reason)
+	for _, s := range sums[:min(len(sums), describedExemptionsMax)] {
+		id := idsByFrequency(s.exempt)[0]
+		reason := exemption.ID(id).Reason()
+		if len(s.exempt) > 1 {
+			reason = fmt.Sprint(s.exempt[id], " ", reason)
 		}
-		parts = append(parts, fmt.Sprintf("%d of %d cases of %q (%s)", c.total()-c.checked, c.total(), c.Name, reason))
+		parts = append(parts, fmt.Sprintf("%d of %d cases of %q (%s)", s.count, s.total, s.name, reason))
 	}
 	if more := len(sums) - len(parts); more > 0 {
 		parts = append(parts, fmt.Sprintf("and smaller shares of %d more", more))
@@ -49,16 +55,36 @@ func DescribeExemptions(claims []harness.ClaimResult) string {
 	return strings.Join(parts, ", ")
 }
 
+// SumOfExemptions adds up counts of exempt cases. It changes neither, and returns nil without any.
+func SumOfExemptions(a, b map[string]int) map[string]int {
+	if len(b) == 0 {
+		return a
+	}
+
+	sum := maps.Clone(b)
+	for id, n := range a {
+		sum[id] += n
+	}
+	return sum
+}
+
+func countExempt(exempt map[string]int) (count int) {
+	for _, n := range exempt {
+		count += n
+	}
+	return count
+}
+
 // formatExemptions lists exemptions, the most frequent first.
 func formatExemptions(exempt map[string]int) string {
-	list := reasonsByFrequency(exempt)
-	for i, reason := range list {
-		list[i] = fmt.Sprint(exempt[reason], " ", reason)
+	list := idsByFrequency(exempt)
+	for i, id := range list {
+		list[i] = fmt.Sprint(exempt[id], " ", exemption.ID(id).Reason())
 	}
 	return strings.Join(list, ", ")
 }
 
-func reasonsByFrequency(exempt map[string]int) []string {
+func idsByFrequency(exempt map[string]int) []string {
 	return slices.SortedFunc(maps.Keys(exempt), func(a, b string) int {
 		return cmp.Or(cmp.Compare(exempt[b], exempt[a]), cmp.Compare(a, b))
 	})

@@ -94,7 +94,7 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	},
 	UncheckedClaim: {
 		class:  Coverage,
-		cause:  "The run should have tested a [claim](../reference/CHECKS.md#claims), but could not.",
+		cause:  "The run should have tested a [claim](../reference/CHECKS.md#when-a-run-is-valid), but could not.",
 		advice: "remove the cause above, or stop claiming what the run cannot check",
 	},
 	WritesRefused: {

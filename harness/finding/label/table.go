@@ -44,6 +44,7 @@ var CheckerNames = map[string]string{
 	"local-copies":      "convergence (local copies)",
 	"lost-writes":       "durability",
 	"mvr":               "multi-value register semantics",
+	"probe":             "the integrity of keys and values",
 	"progress":          "liveness of background work",
 	"quorum":            "quorum consistency",
 	"quorums":           "the quorums and sessions of requests",

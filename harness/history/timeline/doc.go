@@ -1,7 +1,17 @@
-// Package timeline derives from the nemesis's history lines which faults were active at a given
-// time, and which nodes and clients could reach each other then.
+// Package timeline interprets the faults of a history. Checkers ask it what a fault may have done,
+// so that they all give the same answer.
 //
-// A [Window] is one fault with the times from its evidence. A [Timeline] holds all windows of a
-// run, and [Reach] is the connectivity that remains under a set of faults. Failure detection takes
-// seconds, and [Timeline.Stable] allows for that.
+// A [Window] is one fault with the times from its evidence, and [Faults] are those of a run. They
+// answer three questions:
+//
+//   - May this write be lost? See [Loss], [Faults.DiskLosses], [Faults.MayHaveMissedReplica] and
+//     [Faults.LossOfAllCopies].
+//   - Must this node serve? [Faults.SteadyPeriods] has the members of each moment, and a [Reach]
+//     says which of them could reach each other. Failure detection takes seconds, and
+//     [Timeline.Stable] allows for that.
+//   - Can this clock be trusted? See [Clocks].
+//
+// An answer is often a list of [Spans], each of which ends when its cause has ended. A fault whose
+// injection failed counts as a cause, because it may have had effects. A fault whose heal failed
+// never ends.
 package timeline

@@ -11,17 +11,16 @@ import (
 // A Timeline records when each fault was active.
 type Timeline struct {
 	Nodes   []harness.NodeID
-	Windows []Window
+	Windows Faults
 	Reaches map[string]*Reach // cache, keyed by the set of active faults
 	Healthy *Reach            // connectivity without faults
 }
 
 // New returns the timeline of the faults in a history, for a cluster of the given nodes.
-func New(nodes []harness.NodeID, h []harness.Op) *Timeline {
-	return &Timeline{
-		Nodes: nodes, Windows: Windows(h), Reaches: map[string]*Reach{},
-		Healthy: ReachUnder(nodes, nil),
-	}
+func New(nodes []harness.NodeID, h []harness.Op) *Timeline { return newTimeline(nodes, Windows(h)) }
+
+func newTimeline(nodes []harness.NodeID, faults Faults) *Timeline {
+	return &Timeline{Nodes: nodes, Windows: faults, Reaches: map[string]*Reach{}, Healthy: ReachUnder(nodes, nil)}
 }
 
 // Upper bounds on the time that failure detection takes.

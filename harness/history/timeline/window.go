@@ -1,7 +1,6 @@
 package timeline
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -27,6 +26,9 @@ type Window struct {
 	Fault harness.Fault
 	Begun time.Duration // when the nemesis began to inject it
 	From  time.Duration // when it was fully active
+	// when the nemesis finished its injection, or [Forever]
+	InjectionEnded  time.Duration
+	InjectionFailed bool
 	// LastConfirmedActive is the last time at which the fault is known to have been fully active:
 	// when healing began, or a later probe that confirmed it.
 	LastConfirmedActive time.Duration
@@ -36,53 +38,55 @@ type Window struct {
 	Healing, Healed time.Duration
 	HealFailed      bool
 	Evidence        harness.Evidence // of the injection; zero if that failed
+	LastLine        *harness.Op      // the last one with evidence, or nil; it points into the history
 
 	Impaired map[harness.NodeID]harness.Condition // of an intervention: see [harness.Evidence]
 }
 
-// Windows lists the faults that were injected, in order.
-func Windows(h []harness.Op) []Window {
-	out := slices.DeleteFunc(Attempts(h), func(w Window) bool { return w.From == 0 })
-	slices.SortStableFunc(out, func(a, b Window) int { return cmp.Compare(a.From, b.From) })
-	return out
-}
+// addLine takes the fault's next history line.
+func (w *Window) addLine(op *harness.Op) {
+	e := op.Evidence
+	if e != nil {
+		w.LastLine = op
+	}
+	if w.From == 0 && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
+		w.Fault, w.Evidence = *op.Fault, *e
+		w.Begun, w.From = min(w.Begun, e.Injected), e.Injected // an eviction is recorded late
+	}
 
-// Attempts lists the faults that were begun, in order. From is 0 if one was not injected.
-func Attempts(h []harness.Op) (out []Window) {
-	at := make(map[string]int)
-	for i := range h {
-		op := &h[i]
-		if op.Process != harness.NemesisProcess || op.Fault == nil {
-			continue
-		}
-
-		if _, known := at[op.Fault.ID]; !known {
-			at[op.Fault.ID] = len(out)
-			out = append(out, Window{
-				Fault: *op.Fault, Begun: op.Time,
-				LastConfirmedActive: Forever, To: Forever, Healing: Forever, Healed: Forever,
-			})
-		}
-
-		w, e := &out[at[op.Fault.ID]], op.Evidence
-		if w.From == 0 && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
-			w.Fault, w.Evidence = *op.Fault, *e
-			w.Begun, w.From = min(w.Begun, e.Injected), e.Injected
-		}
-
-		switch {
-		case op.Action != Heal:
-		case op.Kind == harness.Invoke:
-			w.Healing, w.LastConfirmedActive, w.Fault.Then = op.Time, op.Time, op.Fault.Then
-		default:
-			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
-			if e != nil && e.Healed > 0 {
-				w.To, w.Impaired = e.Healed, e.Impaired
-				w.LastConfirmedActive = max(w.LastConfirmedActive, lastConfirmedAt(*e))
-			}
+	switch {
+	case op.Action != Heal && op.Kind == harness.Invoke:
+	case op.Action != Heal:
+		w.InjectionEnded, w.InjectionFailed = op.Time, op.Kind != harness.OK
+	case op.Kind == harness.Invoke:
+		w.Healing, w.LastConfirmedActive, w.Fault.Then = op.Time, op.Time, op.Fault.Then
+	default:
+		w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
+		if e != nil && e.Healed > 0 {
+			w.To, w.Impaired = e.Healed, e.Impaired
+			w.LastConfirmedActive = max(w.LastConfirmedActive, lastConfirmedAt(*e))
 		}
 	}
-	return out
+}
+
+func (w Window) wasInjected() bool { return w.From != 0 }
+
+// IsVerified reports whether the fault verifiably took effect, and was healed.
+func (w Window) IsVerified() bool {
+	return w.Healed < Forever && w.LastLine != nil && w.LastLine.Evidence.IsVerified()
+}
+
+// IsGone reports whether the fault was verifiably healed, or had nothing to affect.
+func (w Window) IsGone() bool {
+	return w.IsVerified() || w.LastLine != nil && w.LastLine.Evidence.Missed && len(w.LastLine.Evidence.Problems) == 1
+}
+
+// End returns when the heal ended, or [Forever] if the fault may have outlasted it.
+func (w Window) End() time.Duration {
+	if w.HealFailed && !w.IsGone() {
+		return Forever
+	}
+	return w.Healed
 }
 
 // lastConfirmedAt returns the time of the last probe that confirmed the fault before it was healed.
@@ -98,14 +102,6 @@ func lastConfirmedAt(e harness.Evidence) (at time.Duration) {
 		}
 	}
 	return min(at, e.Healed)
-}
-
-// MayLose reports whether any of the faults may have destroyed what nodes wrote at a time: it
-// crashed them or damaged their disks afterwards.
-func MayLose(faults []Window, written time.Duration) bool {
-	return slices.ContainsFunc(faults, func(w Window) bool {
-		return w.To >= written && (w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
-	})
 }
 
 // NodesIn returns the nodes that an intervention has left in one of the conditions, sorted.

@@ -179,7 +179,7 @@ var Table = []Option{
 		Name: "availability", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Availability },
 		Usage: "which nodes of a third-party store must serve under faults: majority, away=K, " +
-			"away=zone, live or none; a latency may follow, as in majority,p99.9=300ms " +
+			"away=zone, peers=K, live or none; a latency may follow, as in majority,p99.9=300ms " +
 			"(default: the target's)",
 	},
 	{

@@ -3,7 +3,6 @@ package result
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"cartwheel/harness"
@@ -69,13 +68,7 @@ func (t *Tally) addClaim(more ClaimRow) {
 	row.Unexercised += more.Unexercised
 
 	row.Checked += more.Checked
-	if len(more.Exempt) > 0 {
-		exempt := maps.Clone(more.Exempt) // other tallies may share both maps
-		for reason, n := range row.Exempt {
-			exempt[reason] += n
-		}
-		row.Exempt = exempt
-	}
+	row.Exempt = claim.SumOfExemptions(row.Exempt, more.Exempt)
 }
 
 // ClaimResults returns the result of each claim over all runs. A claim counts as checked if at
