@@ -58,15 +58,6 @@ func takesTime(f harness.Fault) bool {
 	return f.CanStay() || f.Does(harness.RunsTask) && f.Intervention == nil
 }
 
-// followChange prepares a fault for its injection, after which the caller must call
-// [changeProgress.noteInjection]. earlier are the faults that are active or stay.
-func (r *loadPhase) followChange(f *harness.Fault, earlier []harness.Fault) *changeProgress {
-	p := &changeProgress{loadPhase: r, before: harness.MembersAfter(r.nodes, earlier...)}
-	p.after = harness.MembersAfter(p.before, *f)
-	f.OnRequest = func() { p.requested.mark(r.now()) }
-	return p
-}
-
 func (p *changeProgress) noteInjection(e harness.Evidence) {
 	p.hasFailed.Store(e.Injected == 0)
 	p.injected.mark(p.now())

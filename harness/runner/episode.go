@@ -50,11 +50,9 @@ type episodeRun struct {
 }
 
 type episodeFault struct {
-	harness.Fault
-	evidence harness.Evidence
-	stage    *faultStage
-	progress *changeProgress // of a change of members or a hook
-	isOver   bool            // that has ended, and only the heal is left
+	harness.Fault // as it began; the injection has a copy, which another goroutine may change
+	injection     *injection
+	isOver        bool // a change of members or a hook has ended, and only its heal is left
 }
 
 // chooseEpisodeNodes plans the faults of an episode again, if the store can name the owners of a key.
@@ -215,13 +213,13 @@ func (e *episodeRun) startNextOpOfRound(ctx context.Context) (isDone bool) {
 
 // sendUntilChangesEnd sends a round at a slow pace, until the active changes and hooks have ended.
 func (e *episodeRun) sendUntilChangesEnd(ctx context.Context, number int) {
-	changes := slices.DeleteFunc(slices.Clone(e.active), func(f *episodeFault) bool { return f.progress == nil })
+	changes := slices.DeleteFunc(slices.Clone(e.active), func(f *episodeFault) bool { return !takesTime(f.Fault) })
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	ended := e.startAction(ctx, func() {
 		for _, f := range changes {
-			_ = f.progress.awaitEnd(watching) // the heal reports a change that does not end
+			_ = f.injection.change.awaitEnd(watching) // the heal reports a change that does not end
 		}
 	})
 	isOver := func() bool { return ended.isBefore(e.now()) || e.hasEnded(ctx) }
@@ -237,7 +235,7 @@ func (e *episodeRun) sendUntilChangesEnd(ctx context.Context, number int) {
 
 	for _, f := range changes {
 		f.isOver = true
-		f.stage.advanceTo(faultRecovering) // so that the time limit of a restart counts
+		f.injection.stage.advanceTo(faultRecovering) // so that the time limit of a restart counts
 	}
 	e.lastChange = e.now()
 }
@@ -248,11 +246,11 @@ func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
 		e.handleResultsUntil(ctx, e.now()+replicationTime, func() bool { return e.hasEnded(ctx) })
 	}
 
-	active := &episodeFault{Fault: f, stage: e.beginFault()}
+	in := e.beginFault(f)
 	if takesTime(f) {
-		active.progress = e.followChange(&f, e.activeAndStanding())
+		in.followChange(e.activeAndStanding())
 	}
-	e.active = append(e.active, active)
+	e.active = append(e.active, &episodeFault{Fault: in.fault, injection: in})
 
 	// A fault that is aimed at a moment of a change has no time for reads before a crash.
 	isAimed := slices.ContainsFunc(e.active, (*episodeFault).CanStay)
@@ -260,20 +258,15 @@ func (e *episodeRun) inject(ctx context.Context, f harness.Fault) {
 		if !isAimed {
 			e.startCopyReadsBeforeCrash(ctx, f, e.now()+preCrashReadLead, e.faultsOver).Wait()
 		}
-		e.injectFault(ctx, &f, &active.evidence, "", 0)
-		e.progress.addActiveFault(f)
+		in.inject(ctx)
 	}
-	if active.progress == nil {
+	if !takesTime(f) {
 		e.runFaultAction(ctx, noDeadline, inject)
-		active.Fault = f
 		return
 	}
 
-	e.startAction(ctx, func() {
-		inject()
-		active.progress.noteInjection(active.evidence)
-	})
-	e.runFaultAction(ctx, noDeadline, func() { active.progress.awaitBeginning(ctx) })
+	e.startAction(ctx, inject)
+	e.runFaultAction(ctx, noDeadline, func() { in.change.awaitBeginning(ctx) })
 }
 
 // heal heals a fault, if it has begun. After the last active fault, it waits for all nodes that are
@@ -302,13 +295,7 @@ func (e *episodeRun) heal(ctx context.Context, step episode.Step) {
 	if f.CanStay() {
 		f.Then = cmp.Or(f.Then, harness.ChangeStays)
 	}
-	ended := e.runFaultAction(ctx, deadline, func() {
-		if f.progress != nil {
-			f.progress.awaitInjection()
-			f.evidence.ChangeEnded = f.progress.ended.time()
-		}
-		e.healAndAwaitNodes(ctx, f.Fault, &f.evidence, f.stage, 0, nodesToAwait(f.Fault, others))
-	})
+	ended := e.runFaultAction(ctx, deadline, func() { f.injection.heal(ctx, f.Then, nodesToAwait(f.Fault, others)) })
 
 	if e.overlapped = nil; step.OverlapsNext() && len(e.active) > 0 {
 		e.overlapped = ended

@@ -3,6 +3,7 @@ package runner_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/episode"
 )
 
 // unstartableCluster is a cluster whose node n1 may exit when it is started.
@@ -235,6 +237,52 @@ func TestViolationAfterAFailedHealIsUnknown(t *testing.T) {
 			isExcused := strings.Contains(joinReasons(res), "cartwheel has failed in fault f1")
 			if err != nil || res.Verdict != want || isExcused != (want == harness.Unknown) {
 				t.Errorf("got error %v and verdict %s, want %s: %s", err, res.Verdict, want, joinReasons(res))
+			}
+		})
+	}
+}
+
+func TestFailedHealExcusesTheStoreWhoeverInjects(t *testing.T) {
+	pause := harness.Fault{Kind: "pause", Nodes: []harness.NodeID{"n1"}}
+	useEpisode := func(name string) func(*runner.Options) {
+		e, err := episode.Find(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return func(o *runner.Options) {
+			o.Episode, o.Nemesis = &e, nemesis.Compose(&nemesis.Pause{}, &nemesis.Kill{})
+			o.Workload.RoundsGenerator = o.Workload.Generator
+		}
+	}
+
+	for caller, configure := range map[string]func(*runner.Options){
+		"schedule": func(o *runner.Options) {
+			f := pause
+			f.ID, f.Start, f.Stop = "f1", time.Second, 2*time.Second
+			o.Schedule = []harness.Fault{f}
+		},
+		"script": func(o *runner.Options) {
+			o.Script = func(d *runner.Driver) ([]string, error) {
+				d.Do(harness.Op{F: harness.Put, Key: "k", Value: "v", Node: "n2"})
+				heal := d.Inject(pause)
+				time.Sleep(time.Second)
+				heal()
+				return nil, d.Err()
+			}
+		},
+		"episode":    useEpisode("pause"),
+		"redundancy": useEpisode(episode.Redundancy),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			fx := newFixture(storeBugs{forgets: true}, 1)
+			fx.options.Cluster, fx.options.Time = unresumableCluster{fx.cluster}, 6*time.Second
+			fx.options.Target = deadNodeStore{fx.store, fx.store, &unstartableCluster{Cluster: fx.cluster}}
+			configure(&fx.options)
+
+			res, _, _ := fx.run(t)
+			hasFailed := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Evidence.FailedAt > 0 })
+			if !hasFailed || res.Verdict != harness.Unknown {
+				t.Errorf("%s: got %s, and a failed fault: %t; want unknown: %s", caller, res.Verdict, hasFailed, joinReasons(res))
 			}
 		})
 	}

@@ -194,7 +194,7 @@ func (o Options) withDefaults() Options {
 	}
 
 	if o.Recovery == Observed {
-		o.ConvergeLimit = cmp.Or(o.ConvergeLimit, 30*time.Second)
+		o.ConvergeLimit = cmp.Or(o.ConvergeLimit, harness.DefaultSettle)
 		// A deposed leader may first have to resync from the new one.
 		o.SettleLimit, o.EqualLimit = o.ConvergeLimit, cmp.Or(o.EqualLimit, 30*time.Second)
 	} else {

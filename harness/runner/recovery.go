@@ -260,7 +260,7 @@ func (r *loadPhase) describeAbandonedNode(n harness.NodeID, err error) string {
 // restartLimit returns how long a restarted node may take to serve, and the flag that sets this
 // limit. A node with corrupted files may never serve again, so it gets less time.
 func (r *loadPhase) restartLimit(n harness.NodeID) (limit time.Duration, flag string) {
-	if r.nodeStates().HasCorruptedFiles(n) && r.opts.ConvergeLimit < r.opts.StartLimit {
+	if r.isDamaged(n) && r.nodeStates().HasCorruptedFiles(n) && r.opts.ConvergeLimit < r.opts.StartLimit {
 		return r.opts.ConvergeLimit, "--settle"
 	}
 	return r.opts.StartLimit, "--startup"

@@ -80,14 +80,12 @@ func (c *redundancyCheck) takeNodesAway(ctx context.Context) {
 }
 
 func (c *redundancyCheck) underFault(ctx context.Context, f harness.Fault, do func()) {
-	var evidence harness.Evidence
-	stage := c.beginFault()
+	in := c.beginFault(f)
 	c.startCopyReadsBeforeCrash(ctx, f, c.now()+preCrashReadLead, nil).Wait()
-	c.injectFault(ctx, &f, &evidence, "", 0)
-	c.progress.addActiveFault(f)
+	in.inject(ctx)
 
 	do()
-	c.healAndAwaitNodes(ctx, f, &evidence, stage, 0, nodesToAwait(f, nil))
+	in.heal(ctx, f.Then, nodesToAwait(f, nil))
 }
 
 // sendBatch writes new keys, and reads those of the first batch. It reports whether some of the

@@ -118,6 +118,7 @@ func (d *Driver) Do(op harness.Op) harness.Op {
 		d.clients.noteKey(op.Key)
 	} else {
 		op = d.clients.send(op)
+		d.load.recoveries.noteClientCompletion(op)
 	}
 
 	d.mu.Lock()

@@ -10,17 +10,13 @@ import (
 
 // beginChange begins the injection of a change of members. earlier are the other active faults.
 func (in *scriptInjection) beginChange(earlier []harness.Fault) {
-	in.progress = in.load.followChange(&in.fault, earlier)
-
-	in.injecting.Go(func() {
-		in.run()
-		in.progress.noteInjection(in.evidence)
-	})
+	in.injection.followChange(earlier)
+	in.injecting.Go(in.run)
 }
 
 func (in *scriptInjection) awaitChangeEnd() {
-	if err := in.progress.awaitEnd(in.ctx); err != nil {
-		_ = in.abort(fmt.Errorf("the change %s has not ended: %w", in.fault.ID, err))
+	if err := in.injection.change.awaitEnd(in.ctx); err != nil {
+		_ = in.abort(fmt.Errorf("the change %s has not ended: %w", in.fault().ID, err))
 	}
 }
 
@@ -33,7 +29,7 @@ func (in *scriptInjection) awaitAcceptance() {
 	defer cancel()
 
 	watching.Go(func() {
-		if in.progress.awaitEnd(ctx) == nil {
+		if in.injection.change.awaitEnd(ctx) == nil {
 			cancel()
 		}
 	})

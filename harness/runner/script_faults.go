@@ -2,7 +2,6 @@ package runner
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -11,8 +10,6 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
-	"cartwheel/harness/history/timeline"
-	"cartwheel/internal/panics"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -56,7 +53,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 		return func() {}
 	case f.Stays():
 		in.beginChange(earlier)
-		in.progress.awaitBeginning(d.ctx)
+		in.injection.change.awaitBeginning(d.ctx)
 		return in.awaitChangeEnd
 	case f.CanStay() && d.load.opts.Recovery == Observed:
 		in.beginChange(earlier)
@@ -70,15 +67,11 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 // A scriptInjection is a fault that the script may inject.
 type scriptInjection struct {
 	*Driver
-	fault    harness.Fault
-	index    int // in the driver's faults
-	evidence harness.Evidence
-	injected chan struct{}
-	isHealed atomic.Bool
-
-	// for a change of members, whose injection has a goroutine of its own
-	injecting sync.WaitGroup
-	progress  *changeProgress
+	injection *injection
+	index     int // in the driver's faults
+	injected  chan struct{}
+	isHealed  atomic.Bool
+	injecting sync.WaitGroup // a change of members is injected by a goroutine of its own
 }
 
 // admit checks a fault, and adds it to the active ones. The caller must then run the injection.
@@ -87,32 +80,33 @@ func (d *Driver) admit(f harness.Fault) (_ *scriptInjection, ok bool) {
 		_ = d.Abortf("%w", err)
 		return nil, false
 	}
-	d.load.completeFault(&f)
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f.ID, f.Start, f.Stop, f.Then = fmt.Sprint("f", len(d.faults)+1), d.load.now(), d.load.now(), ""
-	in := &scriptInjection{Driver: d, fault: f, index: len(d.faults), injected: make(chan struct{})}
-	d.faults, d.heals[f.ID] = append(d.faults, f), in.end
+	in := &scriptInjection{Driver: d, injection: d.load.beginFault(f), index: len(d.faults), injected: make(chan struct{})}
+	in.injection.stage.advanceTo(faultRecovering) // the script waits for a restart, so its time limit must count
+	d.faults, d.heals[f.ID] = append(d.faults, in.injection.fault), in.end
 	return in, true
 }
 
 func (in *scriptInjection) run() {
 	defer close(in.injected)
-	r := in.load
-	in.runFaultAction(in.fault, timeline.Inject, &in.evidence, func() (err error) {
-		ctx, cancel := context.WithTimeout(in.ctx, r.opts.FaultLimit)
-		defer cancel()
-		in.evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, in.fault, r.now)
-		return err
-	})
-	r.progress.addActiveFault(in.fault)
+	in.injection.inject(in.ctx)
+	in.abortUnlessVerified()
+}
+
+// fault returns the fault as it began.
+func (in *scriptInjection) fault() harness.Fault {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.faults[in.index]
 }
 
 // heal heals the fault on the script's request.
 func (in *scriptInjection) heal() {
-	if later := in.laterMemberChange(in.fault); later != "" && !in.isHealed.Load() {
-		_ = in.Abortf("changes of the members are undone in reverse order: undo %s before %s", later, in.fault.ID)
+	if later := in.laterMemberChange(in.fault()); later != "" && !in.isHealed.Load() {
+		_ = in.Abortf("changes of the members are undone in reverse order: undo %s before %s", later, in.fault().ID)
 		return
 	}
 	in.end(harness.ChangeIsUndone)
@@ -126,29 +120,23 @@ func (in *scriptInjection) end(outcome harness.ChangeOutcome) {
 	<-in.injected
 	in.injecting.Wait()
 
-	r, f, e := in.load, in.fault, &in.evidence
-	if in.progress != nil {
-		e.ChangeEnded = in.progress.ended.time()
+	f, stop := in.fault(), in.load.now()
+	if !f.CanStay() {
+		outcome = ""
 	}
-	if f.CanStay() {
-		f.Then = outcome
-		r.settleOutcome(&f, *e)
-	}
-
-	stop := r.now()
-	in.runFaultAction(f, timeline.Heal, e, func() error {
-		err := r.healFault(in.ctx, f, e, 0)
-		if restarting := nodesToAwait(f, in.ActiveFaults()); err == nil && len(restarting) > 0 {
-			r.awaitRestartedNodes(in.ctx, f, e, restarting)
-		}
-		return err
-	})
-	r.reportHealAndResample(f, *e)
+	outcome = in.injection.heal(in.ctx, outcome, nodesToAwait(f, in.ActiveFaults()))
+	in.abortUnlessVerified()
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.faults[in.index].Stop, in.faults[in.index].Then = stop, f.Then
+	in.faults[in.index].Stop, in.faults[in.index].Then = stop, outcome
 	delete(in.heals, f.ID)
+}
+
+func (in *scriptInjection) abortUnlessVerified() {
+	if f, problems := in.fault(), in.injection.evidence.Problems; len(problems) > 0 {
+		_ = in.abort(fmt.Errorf("fault %s (%s) was not verified: %s", f.ID, f.Kind, problems[0]))
+	}
 }
 
 // exclusiveEffects are those of the kinds whose nemesis waits for the end of its previous fault.
@@ -194,13 +182,6 @@ func (d *Driver) laterMemberChange(f harness.Fault) string {
 		}
 	}
 	return ""
-}
-
-func (d *Driver) runFaultAction(f harness.Fault, action string, e *harness.Evidence, do func() error) {
-	d.load.runAndRecordFaultAction(f, action, e, func() error { return panics.Catch(do) })
-	if len(e.Problems) > 0 {
-		_ = d.abort(fmt.Errorf("fault %s (%s) was not verified: %s", f.ID, f.Kind, e.Problems[0]))
-	}
 }
 
 // healAll heals the faults that the script has left active. A restart may need the network, other

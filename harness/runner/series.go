@@ -71,7 +71,7 @@ func (s *Series) Impaired() bool { return s.impaired }
 func (r *runState) noteImpairedNodes() {
 	for _, n := range r.nodes {
 		_, overdue := r.recoveries.overdueNodes.Load(n)
-		if r.opts.Series != nil && (overdue || r.isDamaged(n)) {
+		if r.opts.Series != nil && (overdue || r.nodeStates().IsDamaged(n)) {
 			r.opts.Series.impaired = true
 		}
 	}

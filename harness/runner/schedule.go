@@ -5,16 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"slices"
-	"strings"
-	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history/timeline"
-	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/panics"
 )
 
 // lateFaultMinDurationCap caps the minimum duration of a fault that was injected late.
@@ -67,123 +62,37 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		return
 	}
 
-	stage := r.beginFault()
-	defer stage.advanceTo(faultOver)
-
-	var evidence harness.Evidence
+	searching := r.newFaultStage() // the load must not end meanwhile
+	defer searching.advanceTo(faultOver)
 	if err := r.resolveRole(ctx, &f, f.Stop+delay, over); err != nil {
-		evidence.Missed = errors.Is(err, errNoNode)
+		evidence := harness.Evidence{Missed: errors.Is(err, errNoNode)}
 		r.runAndRecordFaultAction(f, timeline.Inject, &evidence, func() error { return err })
 		return
 	}
 
 	r.retargetAfterChanges(&f)
-	r.injectFault(ctx, &f, &evidence, triggeredBy, delay)
-	r.progress.addActiveFault(f)
+	in := r.beginFault(f)
+	searching.advanceTo(faultOver)
+	in.delay, in.triggeredBy = delay, triggeredBy
+	in.inject(ctx)
 
-	stop := r.healTimeAfterMemberChange(ctx, f, r.healTime(f, evidence, delay))
+	stop := r.healTimeAfterMemberChange(ctx, in.fault, r.healTime(f, in.evidence, delay))
 	stop = r.healTimeAfterShutdown(ctx, f, stop, over)
 	if !r.sleepUntil(ctx, stop+own, over) {
 		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}
 
-	r.delayHealForOverlap(ctx, f)
-	f.Then = r.scheduledOutcome(f, max(delay, r.now()-f.Stop))
-	var restarting []harness.NodeID
-	if restart != nil {
-		defer r.throttleOnLongRecovery(delay)()
-		restarting = nodesToAwait(f, nil)
+	r.delayHealForOverlap(ctx, in.fault)
+	outcome := r.scheduledOutcome(f, max(delay, r.now()-f.Stop))
+	if restart == nil {
+		in.heal(ctx, outcome, nil)
+		return
 	}
 
-	r.healAndAwaitNodes(ctx, f, &evidence, stage, delay, restarting)
-	if restart != nil {
-		restart.healed.Store(true)
-		r.awaitClientOpsSucceed(ctx, over)
-	}
-}
-
-// healAndAwaitNodes heals and records a fault. The heal ends when the restarting nodes serve.
-func (r *loadPhase) healAndAwaitNodes(
-	ctx context.Context, f harness.Fault, evidence *harness.Evidence, stage *faultStage, delay time.Duration,
-	restarting []harness.NodeID,
-) {
-	stage.advanceTo(faultHealing)
-	r.settleOutcome(&f, *evidence)
-	r.runAndRecordFaultAction(f, timeline.Heal, evidence, func() error {
-		defer r.rereads.trackFaultAction(f, timeline.Heal, r.now)()
-		began := r.now()
-		err := r.healFault(ctx, f, evidence, delay)
-		r.noteFailedAction(f, evidence, began, err)
-		stage.advanceTo(faultRecovering)
-		if err == nil && len(restarting) > 0 {
-			r.awaitRestartedNodes(ctx, f, evidence, restarting)
-		}
-		return err
-	})
-
-	r.recoveries.lastHeal.Store(int64(r.now()))
-	stage.advanceTo(faultOver)
-	r.reportHealAndResample(f, *evidence)
-}
-
-// completeFault adds to a fault what its plan does not say, before the history records it.
-func (r *loadPhase) completeFault(f *harness.Fault) {
-	r.extendLinksToAddedNodes(f)
-	f.Diskless = r.killsDisklessNodes(*f)
-	f.SurvivesWipe = f.Diskless && optional.TraitsOf(r.opts.Target).SurvivesWipe
-}
-
-func (r *loadPhase) killsDisklessNodes(f harness.Fault) bool {
-	return f.EndsProcesses() && optional.TraitsOf(r.opts.Target).Diskless
-}
-
-// injectFault injects and records a fault. It completes f with the links and the point that the
-// fault turns out to have.
-func (r *loadPhase) injectFault(
-	ctx context.Context, f *harness.Fault, evidence *harness.Evidence, triggeredBy harness.NodeID, delay time.Duration,
-) {
-	r.completeFault(f)
-	r.runAndRecordFaultAction(*f, timeline.Inject, evidence, func() error {
-		defer r.rereads.trackFaultAction(*f, timeline.Inject, r.now)()
-		// On a busy machine an earlier membership change may still be running, so allow overtime.
-		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
-		defer cancel()
-
-		began := r.now()
-		err := panics.Catch(func() (err error) {
-			*evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, *f, r.now)
-			if f.On != nil && len(evidence.Probes) > 0 {
-				noteTrigger(evidence, *f.On, triggeredBy, f.Start+delay)
-			}
-			if f.Does(harness.AwaitsWrites) && !r.hasWrittenSinceFirstKill(*evidence) {
-				evidence.Idle = "no write succeeded while one node was down"
-			}
-			return err
-		})
-		r.noteFailedAction(*f, evidence, began, err)
-		return err
-	})
-
-	if evidence.Reached != nil {
-		f.Point = evidence.Reached
-		r.reachedPoints.Store(f.ID, f.Point)
-	}
-}
-
-// noteFailedAction sets [harness.Evidence.FailedAt] after an error of an injection or a heal, unless
-// the error is the store's own: its process has ended, it has refused a request of its operator, or
-// it is all that can fail in a simulation.
-func (r *loadPhase) noteFailedAction(f harness.Fault, e *harness.Evidence, began time.Duration, err error) {
-	isOfStore := errors.Is(err, harness.ErrEnded) || f.Does(harness.ChangesMembers|harness.RunsTask) ||
-		harness.Simulated(r.recording.Plan.Backend)
-	if err != nil && !isOfStore && e.FailedAt == 0 {
-		e.FailedAt = began
-	}
-}
-
-func (r *loadPhase) hasWrittenSinceFirstKill(e harness.Evidence) bool {
-	i := slices.IndexFunc(e.Probes, func(p harness.Probe) bool { return p.When == "during" })
-	return i >= 0 && time.Duration(r.recoveries.lastWrite.Load()) > e.Probes[i].Time
+	defer r.throttleOnLongRecovery(delay)()
+	in.heal(ctx, outcome, nodesToAwait(f, nil))
+	restart.healed.Store(true)
+	r.awaitClientOpsSucceed(ctx, over)
 }
 
 // healTime returns when a fault is due to be healed. One that began late is extended.
@@ -204,41 +113,6 @@ func (r *loadPhase) healTime(f harness.Fault, evidence harness.Evidence, delay t
 		return stop
 	}
 	return r.revertTimeAfterTombstones(f, stop)
-}
-
-// The stages of a fault that has begun. Other parts of the run ask how many faults have not yet left
-// each of them.
-const (
-	faultLasting    = iota // it has not been active for long enough
-	faultHealing           // it is being undone
-	faultRecovering        // its nodes are restarting
-	faultOver
-)
-
-// A faultStage keeps one fault in the counters of the stages that it has not left.
-type faultStage struct {
-	current  int
-	counters [faultOver]*atomic.Int32
-}
-
-func (r *loadPhase) beginFault() *faultStage {
-	s := &faultStage{counters: [...]*atomic.Int32{
-		faultLasting:    &r.pendingFaults,
-		faultHealing:    &r.recoveries.activeFaults,
-		faultRecovering: &r.recoveries.underway,
-	}}
-
-	for _, counter := range s.counters {
-		counter.Add(1)
-	}
-	return s
-}
-
-// advanceTo leaves all earlier stages. It does nothing if the fault has come that far.
-func (s *faultStage) advanceTo(stage int) {
-	for ; s.current < stage; s.current++ {
-		s.counters[s.current].Add(-1)
-	}
 }
 
 // shouldSkipFault reports whether a fault that would begin at a time is to be skipped, see
@@ -351,49 +225,4 @@ func (r *runState) sleepUntil(ctx context.Context, at time.Duration, over <-chan
 	case <-ctx.Done():
 		return false
 	}
-}
-
-// runAndRecordFaultAction runs the injection or the healing of a fault and writes it to the
-// journal. Errors become part of the evidence.
-func (r *loadPhase) runAndRecordFaultAction(
-	f harness.Fault, action string, evidence *harness.Evidence, do func() error,
-) {
-	f.OnRequest = nil
-	op := harness.Op{
-		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
-		Phase: harness.Load, Action: action, Fault: &f,
-	}
-	r.appendNemesisLine(op)
-	problems := len(evidence.Problems)
-	err := do()
-	if err != nil && len(evidence.Problems) == problems {
-		evidence.Problems = append(evidence.Problems, fmt.Sprintf("%s: %v", action, err))
-	}
-
-	for i := problems; i < len(evidence.Problems); i++ {
-		evidence.Problems[i] = r.opts.Secrets.Mask(evidence.Problems[i])
-	}
-
-	r.opts.Series.trackMemberChangeDurations(evidence.Changes)
-	seen := *evidence
-	if seen.Reached != nil {
-		aimed := f
-		aimed.Point, op.Fault = seen.Reached, &aimed
-	}
-
-	op.Kind, op.Evidence = harness.OK, &seen
-	if len(evidence.Problems) > 0 {
-		op.Kind, op.Error = harness.Info, strings.Join(evidence.Problems, "; ")
-	}
-	r.appendNemesisLine(op)
-}
-
-// appendNemesisLine writes a nemesis line to the journal. If that fails, append only logs the
-// error, because the next client line or closing the journal returns it again.
-func (r *runState) appendNemesisLine(op harness.Op) {
-	line, err := r.journal.Append(op)
-	if err != nil {
-		r.opts.Logger.Error("journal line was lost", "f", op.F, "err", err)
-	}
-	r.faultLines.add(line)
 }
