@@ -32,8 +32,8 @@ type Kill struct {
 	Timing schedule.Timing // fault durations and gaps
 	Seed   uint64          // of the run; it chooses the one node that is killed if the store has no disk
 
-	upgrading bool // the nodes start on an old version
-	diskless  bool // see [optional.Traits]
+	upgrading bool            // the nodes start on an old version
+	traits    optional.Traits // of the target
 	registryHolder
 	zonePlanner
 	layout harness.Layout // set by Check
@@ -55,6 +55,9 @@ const (
 	podDrained = "drain"
 )
 
+// rollingName is the name of the fault that kills each node in turn.
+const rollingName = "rolling"
+
 func isEviction(name string) bool { return name == podDeleted || name == podDrained }
 
 var errNoEvictor = errors.New("delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
@@ -70,7 +73,7 @@ var killFaults = Kind{
 		targetMinority.faultMaker("minority", nil),
 		targetMajority.faultMaker("majority", nil),
 		targetAll.faultMaker("all", nil),
-		withDescription("each node in turn", targetAll.faultMaker("rolling", nil)),
+		withDescription("each node in turn", targetAll.faultMaker(rollingName, nil)),
 		withDescription("one, by SIGTERM", targetOne.faultMaker("terminate", setSignalTerm)),
 		withDescription("each node in turn, by SIGTERM; with `--upgrade-from` to a new version",
 			targetAll.faultMaker(upgradeName, setSignalTerm)),
@@ -103,7 +106,7 @@ func (k *Kill) kinds() []string { return []string{KillKind} }
 // SetTarget asks the target for the zones of its nodes, and whether they have disks.
 func (k *Kill) SetTarget(t harness.Target) {
 	k.zonePlanner.SetTarget(t)
-	k.diskless = optional.TraitsOf(t).Diskless
+	k.traits = optional.TraitsOf(t)
 }
 
 // Check requires a cluster that can kill and restart processes, and known fault names.
@@ -112,7 +115,7 @@ func (k *Kill) Check(c harness.Cluster) error {
 	if slices.ContainsFunc(k.Names, isEviction) && !hasCapability[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
 	}
-	if k.diskless && len(c.Nodes()) == 1 {
+	if k.traits.Diskless && len(c.Nodes()) == 1 {
 		return fmt.Errorf("nemesis %s: the store has no disk and a single node, so a kill destroys all its data",
 			KillKind)
 	}
@@ -135,13 +138,13 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 		}
 	}
 
-	if k.diskless && len(names) == 0 {
-		names = singleNodeKills
+	if k.traits.Diskless && len(names) == 0 {
+		names = defaultKillsWithoutDisk(k.traits)
 	}
 
 	drawn := killFaults.withFaults(explicitNodeMakers(names, nodes)).forLayout(k.layout).planFaults(r,
 		nodes, span, k.Timing, names)
-	if k.diskless {
+	if k.traits.Diskless {
 		k.confineSingleNodeKills(drawn, nodes)
 	}
 
@@ -157,7 +160,7 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			f.Stop = max(f.Stop, min(f.Start+max(sequenceDurationMin, k.Timing.FaultMax), span-sequenceGap))
 			plan, busy = append(plan, planKillSequence(r, f)...), f.Stop+sequenceGap
 			continue
-		case f.Name == "rolling" || f.Name == upgradeName:
+		case f.Name == rollingName || f.Name == upgradeName:
 			r.Shuffle(len(f.Nodes), func(i, j int) {
 				f.Nodes[i], f.Nodes[j] = f.Nodes[j], f.Nodes[i]
 			})

@@ -204,9 +204,15 @@ func (p *planner) nodesToKillInTurn() []harness.NodeID {
 	})
 }
 
-// killRound returns a round that kills a certain node of the usual cluster.
+// killRound returns a round that kills a certain node of the usual cluster. If the store can survive
+// that, it kills each node in turn.
 func (p *planner) killRound(n harness.NodeID) round {
-	r := p.nodeDownRound(namedFault{nemesis.KillKind, string(n)}, 0)
+	kill, isOffered := firstOffered(expandFaultChoices(p.offer.Faults), namedFault{nemesis.KillKind, "rolling"})
+	if !isOffered {
+		kill = namedFault{nemesis.KillKind, string(n)}
+	}
+
+	r := p.nodeDownRound(kill, 0)
 	r.Nodes = p.userChoices.Nodes
 	return r
 }
