@@ -63,9 +63,11 @@ func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims,
 	c := thirdparty.Claims{
 		Availability:     p.renderText("availability", f.Availability),
 		DurableReplicas:  p.parseBool("durable-replicas", f.DurableReplicas),
+		StartsOnDamage:   p.parseBool("damage.starts", f.Damage.Starts),
 		LocalQuorum:      p.parseBool("local-quorum", f.LocalQuorum),
 		MergesFields:     p.parseBool("merges-fields", f.MergesFields),
 		AtomicConditions: p.parseBool("atomic-conditions", f.AtomicConditions),
+		Normalizes:       f.Normalizes,
 		Replication:      r,
 		Listings: harness.Listings{
 			Model:   p.parseModel("listings.promises", f.Listings.Promises),
@@ -79,6 +81,11 @@ func (f *targetFile) parseClaims(settings map[string]string) (thirdparty.Claims,
 	}
 	if strings.Contains(f.Promises, "{{") {
 		c.Model = model
+	}
+
+	for i, form := range f.Normalizes {
+		p.require(slices.Contains(thirdparty.FormNames(), form), fmt.Sprintf("normalizes[%d]", i),
+			"%q: want one of %q", form, thirdparty.FormNames())
 	}
 
 	err := thirdparty.ValidateAvailabilityClaim(c.Availability)

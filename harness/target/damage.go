@@ -17,6 +17,7 @@ type damageSpec struct {
 	Files    []string `yaml:"files"`
 	Nodes    int      `yaml:"nodes"`
 	Survives []string `yaml:"survives"`
+	Starts   string   `yaml:"starts"`
 
 	ManualRepair string `yaml:"manual-repair"`
 }
@@ -24,8 +25,7 @@ type damageSpec struct {
 // options converts the field. Stored runs and regression tests may use a target file that has the
 // earlier names of faults.
 func (s damageSpec) options() docker.Damage {
-	d := docker.Damage(s)
-	d.Survives = nil
+	d := docker.Damage{Files: s.Files, Nodes: s.Nodes, ManualRepair: s.ManualRepair}
 	for _, name := range s.Survives {
 		d.Survives = append(d.Survives, legacy.DiskFault(name))
 	}
@@ -52,6 +52,8 @@ func (f *targetFile) checkDamage(all *fieldProblems) {
 	page, err := url.Parse(f.Damage.ManualRepair)
 	all.require(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
 		"%q: want the URL of the page on which the store documents the repair", f.Damage.ManualRepair)
+
+	all.require(!f.isDiskless() || f.Damage.Starts == "", "damage.starts", `a store with "data: none" has no files`)
 
 	survivable := []string{harness.DiskRollback, harness.DiskWipe}
 	for i, name := range f.Damage.Survives {

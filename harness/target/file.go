@@ -25,6 +25,7 @@ type targetFile struct {
 	LocalQuorum      string            `yaml:"local-quorum"`
 	MergesFields     string            `yaml:"merges-fields"`
 	AtomicConditions string            `yaml:"atomic-conditions"`
+	Normalizes       []string          `yaml:"normalizes"`
 	TTLGranularity   string            `yaml:"ttl-granularity"`
 
 	Image         string                      `yaml:"image"`

@@ -22,7 +22,10 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		s = s.Attached()
 	}
 
-	f := *cmp.Or(s.composeTargetFile, &targetFile{Damage: damageSpec(s.Damage), Compose: &composeSpec{}})
+	damage := damageSpec{
+		Files: s.Damage.Files, Nodes: s.Damage.Nodes, Survives: s.Damage.Survives, ManualRepair: s.Damage.ManualRepair,
+	}
+	f := *cmp.Or(s.composeTargetFile, &targetFile{Damage: damage, Compose: &composeSpec{}})
 	c = f.composeProject(c)
 	f.Compose, f.Port, f.Data = &composeSpec{c.Files, c.Services, c.Without}, c.Port, c.Data
 	s.composeTargetFile, s.Diskless = &f, f.isDiskless()

@@ -108,6 +108,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
 	}
 
+	terms.Normalizes = []string{"empty values"} // it stores a delete as the empty value
 	terms.Listings.Ordered = r.has("ordered")
 	if r.has("lww") {
 		terms.Model = harness.QuorumLWW
@@ -409,7 +410,6 @@ func TestEachFormOfKeysAndValuesHasAResult(t *testing.T) {
 		return held, unused
 	}
 
-	// The model stores a delete as the empty value, so that form does not work.
 	held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout"))
 	if held != 11+5 || unused != 1 {
 		t.Errorf("got %d forms that held and %d unused, want 11 of keys and 5 of values, and 1", held, unused)
@@ -419,10 +419,11 @@ func TestEachFormOfKeysAndValuesHasAResult(t *testing.T) {
 	}
 }
 
-func TestClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
+func TestWrongOwnersOfOneFormOfKeysAreReportedWithThatForm(t *testing.T) {
 	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
-	if res.Verdict != harness.Valid || !strings.Contains(fmt.Sprint(res.Reasons), "not checked: keys with #") {
-		t.Errorf("got %s: %q, want valid, without a check of keys with #", res.Verdict, res.Reasons)
+	namesForm := func(f harness.Finding) bool { return strings.Contains(findingText(f), "keys with #") }
+	if res.Verdict != harness.Invalid || !slices.ContainsFunc(res.Findings, namesForm) {
+		t.Errorf("got %s: %q, want invalid, with an explanation that names the form", res.Verdict, res.Reasons)
 	}
 }
 
@@ -468,7 +469,7 @@ func TestClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
 			t.Errorf("%s: got %s with %+v, want invalid with %s", defect, res.Verdict, c, want)
 		}
 	}
-	if c := claimNamed(runRing(t, 1, "unique", "skips-for-hash").Claims, "keys with /"); c.Name != "" {
+	if c := claimNamed(runRing(t, 1, "unique", "skips-for-hash").Claims, "keys with /"); c.Outcome != harness.ClaimNotChecked {
 		t.Errorf("a run that failed has the result %+v", c)
 	}
 }

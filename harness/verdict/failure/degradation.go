@@ -17,7 +17,7 @@ const (
 	FrequentErrors = "frequent-errors"
 	// UndecidedCheck means that a checker, or the run as a whole, has reached no verdict.
 	UndecidedCheck = "undecided-check"
-	// RefusedKeys means that a form of unusual keys or values cannot be written and read back.
+	// RefusedKeys means that a form of unusual keys or values is refused.
 	RefusedKeys = "refused-keys"
 )
 
