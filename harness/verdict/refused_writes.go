@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/plaintext"
 	"cartwheel/workloads/together"
 )
@@ -21,10 +22,11 @@ func refusedWriteReasons(res harness.Result, h *batch.History) (reasons []string
 
 	type outcomes struct {
 		all, failed int
-		errors      map[string]int
+		errors      map[string]int // weighted
 		commonest   string
 	}
 
+	faults := timeline.Attempts(h.Shared()).Spans()
 	byWorkload := map[string]*outcomes{}
 	for r := range h.Requests().Where(batch.Request.Completed).ByCompletion() {
 		// A delete has no value to refuse, and a compare-and-set often fails for a good reason.
@@ -38,7 +40,11 @@ func refusedWriteReasons(res harness.Result, h *batch.History) (reasons []string
 		o := byWorkload[name]
 		if o.all++; r.Done.Kind != harness.OK {
 			o.failed++
-			if o.errors[r.Done.Error]++; o.errors[r.Done.Error] > o.errors[o.commonest] {
+			weight := h.Len() // one error of a healthy node outweighs all that our own faults have caused
+			if faults.On(r.Inv.Node, r.Inv.Time, r.Done.Time) != nil {
+				weight = 1
+			}
+			if o.errors[r.Done.Error] += weight; o.errors[r.Done.Error] > o.errors[o.commonest] {
 				o.commonest = r.Done.Error
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/hunt/result"
 )
@@ -15,8 +16,6 @@ const (
 	runEndTime = 15 * time.Second
 	// faultTimeBeyondNotice is about how much longer than the store's notice a fault takes.
 	faultTimeBeyondNotice = 10 * time.Second
-	// defaultSettleTimeout is the runner's limit for a store that states none.
-	defaultSettleTimeout = 30 * time.Second
 )
 
 // forever is the time that is left in a hunt without a budget.
@@ -177,7 +176,7 @@ func (p *planner) faultDeadline(r round) time.Duration {
 func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.TimeLimits.Startup, runner.DefaultStartup)
 	load := cmp.Or(first.Time, 2*max(h.offer.Notice+loadTimeBeyondNotice, h.offer.Traits[first.Workload].KeyIdleTime))
-	settle := cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)
+	settle := cmp.Or(h.offer.TimeLimits.Settle, harness.DefaultSettle)
 	switch {
 	case h.Budget == 0, h.Deadline > 0:
 	case startup+load+settle > h.Budget:

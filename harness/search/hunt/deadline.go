@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/internal/interrupt"
 )
 
@@ -30,6 +31,6 @@ func (p *planner) loadTimeBeforeDeadline() time.Duration {
 	}
 
 	_, overhead := p.medianRunTimeAndOverhead()
-	rest := max(2*overhead, 2*cmp.Or(p.offer.TimeLimits.Settle, defaultSettleTimeout)) + faultTimeBeyondNotice
+	rest := max(2*overhead, 2*cmp.Or(p.offer.TimeLimits.Settle, harness.DefaultSettle)) + faultTimeBeyondNotice
 	return max(p.deadline/2, p.deadline-rest) - p.elapsed
 }

@@ -78,6 +78,10 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		}
 	}
 
+	if !r.OnBaseline {
+		e.Summary.Limits = append(e.Summary.Limits, a.describeGaps()...)
+	}
+
 	coversFaults := r.isPartOfSearch() && r.Pattern != rapidFaultsPattern.name && !r.isRedundancyCheck()
 	if coversFaults && !a.cutOff && !e.Summary.EndedEarly {
 		e.Summary.Record.AddGrid(a.Result, failures)

@@ -2,6 +2,7 @@ package hunt
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -23,7 +24,7 @@ type historyObserver struct {
 	mu           sync.Mutex
 	partialLine  []byte                    // the beginning of a line
 	failing      map[harness.NodeID]string // the errors of the nodes whose last request has failed
-	scans, calls map[string]bool           // see [historyObserver.optionalCallSuccess]
+	scans, calls map[string]callOutcomes   // see [historyObserver.optionalCallOutcomes]
 	mixed        bool                      // the keys name their workloads
 	// by node: the key of the first request that has failed since it last served one
 	firstFailedKeyByNode map[harness.NodeID]string
@@ -56,7 +57,7 @@ func newHistoryObserver(r round) *historyObserver {
 	return &historyObserver{
 		mixed: len(result.WorkloadRowNames(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
 		firstFailedKeyByNode: map[harness.NodeID]string{}, crashesByWorkload: map[string]int{},
-		failing: map[harness.NodeID]string{}, scans: map[string]bool{}, calls: map[string]bool{},
+		failing: map[harness.NodeID]string{}, scans: map[string]callOutcomes{}, calls: map[string]callOutcomes{},
 	}
 }
 
@@ -175,11 +176,15 @@ func (o *historyObserver) readLine(line []byte) {
 		}
 	}
 
+	if op.Process >= 0 && (op.F == harness.Add || op.F == harness.Append) {
+		recordCallOutcome(o.calls, op.Key, op.Kind, op.Error)
+	}
+
 	switch {
 	case op.Page != nil:
-		recordCallOutcome(o.scans, op.Page.Prefix, op.Kind)
+		recordCallOutcome(o.scans, op.Page.Prefix, op.Kind, op.Error)
 	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
-		recordCallOutcome(o.calls, op.Key, op.Kind)
+		recordCallOutcome(o.calls, op.Key, op.Kind, op.Error)
 	case op.Process < 0 && op.F == harness.SettleOp:
 		var times []uptime.OverloadPeriod
 		var total time.Duration
@@ -230,15 +235,21 @@ func (o *historyObserver) failsLateInFinalReads() bool {
 	return len(o.failing) > 0 && now.activity == activities[harness.Final] && time.Since(now.at) > patience
 }
 
-// recordCallOutcome adds a call to those that have succeeded or not, by workload.
-func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) {
-	owner := together.Owner(key)
-	calls[owner] = calls[owner] || outcome == harness.OK
+// callOutcomes sums up the calls of a workload's own function.
+type callOutcomes struct {
+	hasSucceeded bool
+	firstError   string // the likeliest to precede all faults
 }
 
-// optionalCallSuccess reports whether a scan, a put with a TTL or a call for fields has succeeded,
-// for each workload that has tried one. The workload of a run with only one has the name "".
-func (o *historyObserver) optionalCallSuccess() map[string]bool {
+// recordCallOutcome adds a call to those of its workload.
+func recordCallOutcome(calls map[string]callOutcomes, key string, outcome harness.Kind, failure string) {
+	owner := together.Owner(key)
+	calls[owner] = callOutcomes{calls[owner].hasSucceeded || outcome == harness.OK, cmp.Or(calls[owner].firstError, failure)}
+}
+
+// optionalCallOutcomes returns the outcomes of scans, adds, appends, puts with a TTL and calls for
+// fields, for each workload that has tried one. The workload of a run with only one has the name "".
+func (o *historyObserver) optionalCallOutcomes() map[string]callOutcomes {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	calls := maps.Clone(o.scans)

@@ -3,12 +3,15 @@ package hunt
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/search/hunt/result"
+	"cartwheel/internal/plaintext"
 )
 
 // dropTTLWorkloadIfSlow leaves out the ttl workload if no value would expire within a round, unless
@@ -26,23 +29,29 @@ func (h *Hunt) dropTTLWorkloadIfSlow() {
 		"last %v for values to expire; test it with --workload ttl --time %[1]v", needs))
 }
 
+const quotedErrorCharsMax = 160
+
 const whyUnsupported = "every call of the client's function for it has failed; " +
 	`"cartwheel client check" shows why`
 
 // recordFunctionSupport notes in an entry which optional functions have worked. A workload whose
 // function has never worked is left out, unless the user has named it.
 func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
-	for owner, succeeded := range a.observer.optionalCallSuccess() {
+	outcomes := a.observer.optionalCallOutcomes()
+	for _, owner := range slices.Sorted(maps.Keys(outcomes)) {
 		name := cmp.Or(owner, a.round.Workload)
 		worked := func(e *logEntry) bool { return slices.Contains(e.Supported, name) }
 		switch {
 		case slices.ContainsFunc(h.planner.log, worked):
-		case succeeded:
+		case outcomes[owner].hasSucceeded:
 			e.Supported = append(e.Supported, name)
 		case slices.Contains(h.Workloads, name), slices.Contains(h.Workloads, a.round.Workload):
 		case a.Stats.OK == 0, nodesFailed(a.Result): // that explains the failed calls
 		case len(without(h.planner.offer.Workloads, e.Unsupported)) > 1:
-			h.printNoteOnce(fmt.Sprintf("left out: workload %s: %s", name, whyUnsupported))
+			gap := fmt.Sprintf("workload %s: every call of its function has failed, the first with %q",
+				name, plaintext.Truncate(outcomes[owner].firstError, quotedErrorCharsMax))
+			h.printNoteOnce("left out: " + gap)
+			a.gaps = append(a.gaps, "left out "+gap)
 			e.Unsupported = append(e.Unsupported, name)
 		}
 	}
@@ -82,4 +91,26 @@ func (p *planner) faultsOnLeader() (names []string) {
 		}
 	}
 	return names
+}
+
+// describeGaps returns what the hunt does not test because of a run, with the store's errors and the
+// run's folder. A plain control run is too short for some checks, so a lack of coverage is no gap.
+func (a *attempt) describeGaps() (gaps []string) {
+	gaps = slices.Clone(a.gaps)
+	if a.round.isControl() && !a.cutOff {
+		for _, c := range a.Claims {
+			if c.FormAccepted != nil && !*c.FormAccepted {
+				gaps = append(gaps, "left out "+c.Name+": "+c.Detail)
+			}
+		}
+		if a.Verdict == harness.Unknown && len(a.gaps) == 0 && (a.round.Form != "" || !a.Thin) {
+			gaps = append(gaps, fmt.Sprintf("the control run%s had no verdict: %s",
+				story.With(" with ", a.round.Form), a.Reasons[0]))
+		}
+	}
+
+	for i := range gaps {
+		gaps[i] += " (" + relativeRunPath(a.Dir) + ")"
+	}
+	return gaps
 }

@@ -44,6 +44,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 		r.Workload = cmp.Or(joinWorkloads(without(r.workloads(), e.Unsupported)), others[0])
 	case errors.Is(a.err, harness.ErrValueSize) && p.userChoices.ValueSize == "" && r.valueBytes() > 1:
 		message = fmt.Sprintf("the store refuses values of %d bytes, so the hunt keeps to smaller ones", r.valueBytes())
+		a.gaps = append(a.gaps, fmt.Sprintf("left out values of %d bytes: %v", r.valueBytes(), a.err))
 		e.ValueMax = r.valueBytes() / 2
 		r.ValueSize = formatByteSize(e.ValueMax)
 	case isConfigRefusal(a.err) && p.dropRefusedChoice(&r):

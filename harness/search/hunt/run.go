@@ -48,12 +48,13 @@ type attempt struct {
 	measurements   []failure.Measurement // only in a hunt with a baseline
 	err            error
 	took           time.Duration
-	interrupted    bool // the hunt has stopped the run
-	missedDeadline bool // the deadline was the reason for that
-	cutOff         bool // see [attempt.saysNothing]
-	lacksFunction  bool // see [Hunt.recordFunctionSupport]
-	leaderless     bool // the store has turned out to have no leader
-	isPresumed     bool // only doubtful answers make the result invalid
+	interrupted    bool     // the hunt has stopped the run
+	missedDeadline bool     // the deadline was the reason for that
+	cutOff         bool     // see [attempt.saysNothing]
+	lacksFunction  bool     // see [Hunt.recordFunctionSupport]
+	gaps           []string // what the hunt leaves out because of this run
+	leaderless     bool     // the store has turned out to have no leader
+	isPresumed     bool     // only doubtful answers make the result invalid
 	evaluated      bool
 	endedAtHang    atomic.Bool // see round.EndsAtHang
 }
@@ -273,7 +274,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 		return
 	}
 
-	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, defaultSettleTimeout)+violatingRunGrace, a.stop)
+	time.AfterFunc(p.Remaining+cmp.Or(h.offer.TimeLimits.Settle, harness.DefaultSettle)+violatingRunGrace, a.stop)
 	if h.FailFast && h.baseline == nil {
 		a.control.EndLoad(errEnough)
 	}
@@ -325,10 +326,10 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	}
 }
 
-// mustKeepRunFolder reports whether the result of the hunt refers to the folder of the entry's run.
+// mustKeepRunFolder reports whether the entry's run was not valid, or the result of the hunt refers to
+// its folder.
 func (e *logEntry) mustKeepRunFolder() bool {
 	f := e.Summary
-	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
-		!f.EndedEarly && f.Verdict != harness.Valid &&
-			(!e.Round.isControl() && !e.Round.isRedundancyCheck() || !e.Extra)
+	return len(f.Failures)+len(f.Record.Leads)+len(f.Limits)+len(e.Suspects) > 0 || e.Problem != "" ||
+		!f.EndedEarly && f.Verdict != harness.Valid
 }

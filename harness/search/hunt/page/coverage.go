@@ -164,10 +164,15 @@ func (p huntPage) Remarks() []string {
 	for _, warning := range p.Tally.Warnings {
 		remarks = append(remarks, "warning: "+warning)
 	}
+	return slices.Concat(remarks, p.limitLines(), followed)
+}
+
+// limitLines says what the hunt has stopped testing, or could not decide, and why.
+func (p huntPage) limitLines() (lines []string) {
 	for _, limit := range p.Tally.Limits {
-		remarks = append(remarks, "limit: "+limit)
+		lines = append(lines, "limit: "+limit)
 	}
-	return append(remarks, followed...)
+	return lines
 }
 
 // joinRowNames joins names such as "fault clock", without repeating their first word.

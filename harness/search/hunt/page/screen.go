@@ -59,7 +59,8 @@ func Screen(r result.Result) report.Screen {
 		}
 	}
 
-	s.Notes = slices.Concat(s.Notes, p.warningsWith(p.missedClaimsLine()), p.briefScope(), p.leftOutLines())
+	s.Notes = slices.Concat(s.Notes, p.warningsWith(p.missedClaimsLine()), p.briefScope(), p.leftOutLines(),
+		firstLines(p.limitLines(), remarkLinesMax, "further limits"))
 	return s
 }
 
