@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/exemption"
 )
 
 // ExamplesMax is how many anomalies of a kind are explained in full.
@@ -23,12 +25,13 @@ type Collector struct {
 	CountsOnly bool           // only count, and keep no examples
 	Counts     map[string]int // by kind
 
-	kinds []string // most severe first
-	terms Terms
-	cases int // see [Collector.WithCases]
-	empty bool
-	best  map[string][]anomalyExample
-	first map[string]anomalyExample // see [Collector.AddAt]
+	kinds  []string // most severe first
+	terms  Terms
+	cases  int // see [Collector.WithCases]
+	empty  bool
+	exempt map[string]int
+	best   map[string][]anomalyExample
+	first  map[string]anomalyExample // see [Collector.AddAt]
 
 	further map[string][]harness.Anomaly
 	byKey   map[string]map[string]harness.Anomaly // by kind and key, see [Collector.NoteKey]
@@ -102,6 +105,13 @@ func (c *Collector) WithCases(cases int) *Collector {
 	return c
 }
 
+// Exempt notes further cases, which could not have violated the guarantee.
+func (c *Collector) Exempt(id exemption.ID, cases int) {
+	if cases > 0 {
+		c.exempt = claim.SumOfExemptions(c.exempt, map[string]int{string(id): cases})
+	}
+}
+
 // Total returns the number of anomalies that violate a guarantee.
 func (c *Collector) Total() int {
 	n := 0
@@ -162,7 +172,7 @@ func (c *Collector) Summary(broken bool) string {
 func (c *Collector) Finding(checked string, doubts []string, figures map[string]float64) harness.Finding {
 	f := harness.Finding{
 		Verdict: harness.Valid, Summary: "checked " + checked,
-		Anomalies: c.anomalies(), Figures: figures, Checked: c.cases,
+		Anomalies: c.anomalies(), Figures: figures, Checked: c.cases, Exempt: c.exempt,
 	}
 	for kind, n := range c.Counts {
 		if !c.terms.isViolation(kind) {
@@ -182,7 +192,7 @@ func (c *Collector) Finding(checked string, doubts []string, figures map[string]
 		f.Summary = "inconclusive"
 	}
 
-	f.Unchecked = c.empty && f.Verdict == harness.Valid
+	f.Unchecked = f.Verdict == harness.Valid && (c.empty || c.exempt != nil && !claim.HasEnoughCases(c.cases, c.exempt))
 	if len(c.kinds) > 0 && f.Verdict == harness.Valid && !slices.ContainsFunc(c.kinds, c.terms.isViolation) {
 		// The store guarantees nothing that this checker looks for.
 		f.Informational, f.Unsatisfied, f.Claims = true, c.Summary(false) != "", []harness.ClaimResult{}

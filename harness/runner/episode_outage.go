@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/uptime"
+	"cartwheel/harness/history/timeline"
 )
 
 // A round of an episode is too short to tell an outage from a slow failover. So while nodes fail
@@ -51,13 +52,10 @@ func (e *episodeRun) watchService() *serviceWatch {
 		began: e.now(), hasServed: map[harness.NodeID]bool{}, patience: e.detectionTime(),
 		lateFrom: e.lastChange + uptime.FailoverTimeMax(e.opts.Workload.Terms.TimeLimits),
 	}
+	period := timeline.SteadyPeriod{Members: members, Reach: timeline.ReachUnder(members, faults)}
+	initial := len(e.initialClientNodes())
 	for _, n := range members {
-		away := slices.DeleteFunc(slices.Clone(members), func(other harness.NodeID) bool {
-			return !slices.ContainsFunc(faults, func(f harness.Fault) bool {
-				return stopsNode(f, other) || slices.Contains(f.Links, harness.Link{From: n, To: other})
-			})
-		})
-		if !slices.Contains(away, n) && claim.ToleratesDown(len(members), len(away)) {
+		if period.CanServe(n) && claim.ToleratesDownAfterChange(initial, len(members), len(period.UnreachableFrom(n))) {
 			w.hasServed[n] = false
 		}
 	}

@@ -143,15 +143,8 @@ func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, corrupted []harness.Nod
 }
 
 // corruptedNodes returns the distinct nodes whose disks a fault has corrupted.
-func corruptedNodes(faults []timeline.Window) (out []harness.NodeID) {
-	for _, w := range faults {
-		for _, n := range w.Fault.Nodes {
-			if w.Fault.Disk != nil && w.Fault.Disk.Damages() && !slices.Contains(out, n) {
-				out = append(out, n)
-			}
-		}
-	}
-	return out
+func corruptedNodes(faults timeline.Faults) []harness.NodeID {
+	return faults.Where(func(w timeline.Window) bool { return w.Fault.Disk != nil && w.Fault.Disk.Damages() }).Nodes()
 }
 
 // nodesWithLostDisks returns the distinct nodes from whose disks a fault has taken data.

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/timeline"
 )
@@ -123,7 +124,11 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	if t.overwritten > 0 {
 		checked += fmt.Sprintf(", %d replaced by puts without a context", t.overwritten)
 	}
-	return c.WithCases(t.acked-t.overwritten).Finding(checked, t.doubts(x), figures)
+
+	c.Exempt(exemption.LostDisk, t.lostWithDisks)
+	c.Exempt(exemption.NoRepair, t.partlyReplicated)
+	c.Exempt(exemption.Replaced, t.overwritten)
+	return c.WithCases(t.acked-t.lostWithDisks-t.partlyReplicated-t.overwritten).Finding(checked, t.doubts(x), figures)
 }
 
 // lossCounts counts acknowledged writes, and those that were excused or could not be checked.

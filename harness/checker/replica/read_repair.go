@@ -74,8 +74,7 @@ func (r ReadRepair) lastRepairingGet(k *index.Key, owner harness.NodeID, faults 
 func canRepair(get, done harness.Op, owner harness.NodeID, faults *timeline.Timeline) bool {
 	from, to := get.Time, done.Time+readRepairTime
 	mayUndo := func(w timeline.Window) bool {
-		return w.Fault.Does(harness.ChangesMembers) ||
-			w.To >= from && w.Fault.Does(harness.KillsNodes|harness.MayRestart|harness.ImpairsDisk)
+		return w.Fault.Does(harness.ChangesMembers) || w.To >= from && w.Fault.Does(harness.MayRestart)
 	}
 	hasAnswered := done.Meta != nil && slices.ContainsFunc(done.Meta.Replies, func(r harness.Reply) bool {
 		return r.Node == owner && slices.Contains([]string{"ok", "stale", "notfound", "repaired"}, r.State)

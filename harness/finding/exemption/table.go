@@ -50,7 +50,8 @@ var table = []row{
 		LostDisk, "after a node had lost its data", "reads, listings, expiry, copies",
 		"Reads of a write that began before a disk was lost, rolled back or damaged, unless " +
 			"[`damage.survives`](TARGET-FILES.md#damage) lists the fault. Later writes count again. That node's " +
-			"own copies stay exempt, except from `converges` after a rollback or a wipe.",
+			"own copies stay exempt, except from `converges` after a rollback or a wipe. In the reference store, a " +
+			"write whose copies were all on lost disks, and a key that was on a rolled-back one.",
 	},
 	{
 		ChangedMembers, "during a change of members", "copies, crashes",
@@ -66,16 +67,17 @@ var table = []row{
 	},
 	{
 		NoRepair, "whose replicas the store never repairs", "convergence, listings",
-		"With [`repair: never`](#stores-without-repair), a key whose last write may have missed a replica.",
+		"With [`repair: never`](#stores-without-repair), a key whose last write may have missed a replica. In " +
+			"the reference store without anti-entropy, a write whose handoff a fault has cut short.",
 	},
 	{
 		IndeterminateWrite, "with an indeterminate write", "listings, expiry",
 		"What an indeterminate write explains, until a read shows that write.",
 	},
 	{
-		Replaced, "that another write may have replaced", "`w`, conditions, fields",
-		"A write that a concurrent one may have replaced, or under `lww` any other. A condition that another " +
-			"write may have made true again.",
+		Replaced, "that another write may have replaced", "no lost writes, `w`, conditions, fields",
+		"A write that a concurrent one may have replaced, or under `lww` or `overwrites` any other. A condition " +
+			"that another write may have made true again.",
 	},
 	{
 		Expired, "with a value that may have expired", "copies, listings, convergence",
