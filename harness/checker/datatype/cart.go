@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/exemption"
 	"cartwheel/harness/finding/story"
 )
 
@@ -70,7 +71,8 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 			" missing when the run ended, but perhaps only late: "+x.PendingWork)
 	}
 
-	f := c.WithCases(t.attempted).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
+	c.Exempt(exemption.LostDisk, t.gone)
+	f := c.WithCases(t.attempted-t.gone).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
 		story.Count(t.attempted, "add", "adds"), t.acked, t.survivors), doubts, t.figures())
 	return f
 }
