@@ -144,56 +144,81 @@ func (c *availabilityCheck) totalOutageWarnings() []string {
 	return nil
 }
 
-func (c *availabilityCheck) verifyClaim() harness.Finding {
-	var outages, violations []outage
-	var required int
-	var timed []batch.Requests
-	var leads []harness.Lead
+// A survey holds what the steady periods of a run have shown.
+type survey struct {
+	required      int              // the requests that had to be served
+	timed         []batch.Requests // those that follow no fault with lasting effects, by period
+	checkedFaults map[string]bool  // the faults under which nodes had to serve
+	outages       []outage
+	lateFailures  []harness.Lead
 
-	// underFaults counts the periods in which nodes had to serve under a fault. clean counts those
-	// periods that follow no fault with lasting effects, and brief counts the clean periods that
-	// had an outage.
-	var underFaults, clean, brief int
-	checked := make(map[string]bool) // the faults under which nodes had to serve
+	underFaults int // the periods in which nodes had to serve under a fault
+	passed      int // those of them that had no outage
+	clean       int // those of them that follow no fault with lasting effects
+	interrupted int // the clean periods that had an outage
+}
+
+func (c *availabilityCheck) surveyPeriods() survey {
+	seen := survey{checkedFaults: map[string]bool{}}
 	for _, s := range c.periods {
-		own := s.requiredRequests(c.requests, c.claim, c.plan)
-		required += own.Count()
-		if !own.IsEmpty() && len(s.Faults) > 0 {
-			underFaults++
-			if s.LastingFault == nil {
-				clean++
-			}
-			for _, w := range s.Faults {
-				checked[w.Fault.ID] = true
-			}
+		required := s.requiredRequests(c.requests, c.claim, c.plan)
+		seen.required += required.Count()
+		if s.LastingFault == nil {
+			seen.timed = append(seen.timed, required)
 		}
 
-		if s.LastingFault == nil {
-			timed = append(timed, own)
-		}
-		if o, found := c.outageIn(s, own); found {
-			if outages = append(outages, o); len(s.Faults) > 0 && s.LastingFault == nil {
-				brief++
-			}
+		o, hasOutage := c.outageIn(s, required)
+		if hasOutage {
+			seen.outages = append(seen.outages, o)
 		} else {
-			leads = append(leads, c.lateFailureLeads(s, own)...)
+			seen.lateFailures = append(seen.lateFailures, c.lateFailureLeads(s, required)...)
+		}
+
+		if required.IsEmpty() || len(s.Faults) == 0 {
+			continue
+		}
+		seen.underFaults++
+		for _, w := range s.Faults {
+			seen.checkedFaults[w.Fault.ID] = true
+		}
+		if !hasOutage {
+			seen.passed++
+		}
+		if s.LastingFault == nil {
+			seen.clean++
+			if hasOutage {
+				seen.interrupted++
+			}
 		}
 	}
+	return seen
+}
 
-	// Brief interruptions are an outage if they occur under at least two faults, and under at least
-	// a third of the faults during which the claim was checked.
-	recurs := brief >= 2 && 3*brief >= clean
+// interruptionsRecur reports whether brief interruptions add up to an outage: they occur under at
+// least two faults, and under at least a third of the faults during which the claim was checked.
+func (s survey) interruptionsRecur() bool { return s.interrupted >= 2 && 3*s.interrupted >= s.clean }
+
+// hasNoFaultPassed reports whether each fault that could have shown the claim to hold had an outage.
+func (s survey) hasNoFaultPassed() bool {
+	return s.clean > 0 && s.interrupted == s.clean || s.underFaults > 0 && s.passed == 0
+}
+
+func (c *availabilityCheck) verifyClaim() harness.Finding {
+	seen := c.surveyPeriods()
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
+	var violations []outage
 	var doubts, warnings, unexplained []string
 	doubtKind := doubt.Overloaded
+
+	leads := seen.lateFailures
 	for _, late := range leads {
 		warnings = append(warnings, late.Text+" long after notice, but served later ones: raise "+
 			"--fault-time to see whether that is an outage")
 	}
 
 	summary := ""
-	for _, o := range outages {
-		repeated := recurs || o.LastingFault != nil && len(outages) > 1
+	for _, o := range seen.outages {
+		repeated := seen.interruptionsRecur() || o.LastingFault != nil && len(seen.outages) > 1
 		switch {
 		case !repeated && !o.isSustained(c.plan.Terms.TimeLimits.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
@@ -222,25 +247,25 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	if n := found.Counts[Outage]; n > 1 {
 		summary += ", and " + story.Count(n-1, "more outage", "more outages")
 	}
-	if slow, more := c.checkLatency(timed, found); summary == "" {
+	if slow, more := c.checkLatency(seen.timed, found); summary == "" {
 		summary, doubts = slow, append(doubts, more...)
 	}
 
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults",
-		c.claim, story.Count(required, "request", "requests"), story.Count(underFaults, "period", "periods")),
-		doubts, map[string]float64{"owed": float64(required)})
+		c.claim, story.Count(seen.required, "request", "requests"), story.Count(seen.underFaults, "period", "periods")),
+		doubts, map[string]float64{"owed": float64(seen.required)})
 	f = doubt.IfUnknown(f, doubtKind)
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
 
-	result := c.claimResultWithoutOutage(checked)
+	result := c.claimResultWithoutOutage(seen.checkedFaults)
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = fmt.Sprintf("%s (the claim is %s)", summary, c.claim)
 		result = harness.ClaimResult{Name: claimName, Outcome: harness.ClaimViolated, Detail: f.Summary}
 	case len(unexplained) > 0:
 		result = claim.Undecided(claimName, unexplained[0])
-	case len(warnings) > 0 && brief > 0 && brief == clean: // no fault has passed without an outage
+	case len(warnings) > 0 && seen.hasNoFaultPassed():
 		result = claim.Undecided(claimName, warnings[0])
 	case len(warnings) > 0:
 		result = claim.NotChecked(claimName, warnings[0])

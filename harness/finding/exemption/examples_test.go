@@ -206,8 +206,9 @@ func TestExemptionsEndWithTheirCauses(t *testing.T) {
 		{"quorum: +membership/replace=n3 put=a ended get= -membership", "no stale reads", harness.ClaimNotChecked},
 		{"quorum: +membership/replace=n3 ended put=a get= -membership", "no stale reads", harness.ClaimViolated},
 
-		{"majority: serve=5s +membership/leave=n3 ended serve=9s" + pause + " -membership", "availability", "undecided"},
-		{"majority: serve=5s +membership/replace=n3 ended serve=9s" + pause + " -membership", "availability", "undecided"},
+		{"majority: serve=5s +membership/leave=n3 ended" + pause + " -membership", "availability", "undecided"},
+		{"majority: serve=5s +membership/replace=n3 ended" + pause + " -membership", "availability", "undecided"},
+		{"majority: serve=5s +membership/leave=n3 ended +pause=n1 refuse=4s -pause -membership", "availability", "undecided"},
 		{"majority: serve=5s +membership/leave=n3 -membership serve=30s" + pause, "availability", harness.ClaimViolated},
 		// The claim was made for four nodes, of which only one may be away.
 		{

@@ -72,7 +72,8 @@ func (all Faults) periodAfter(change time.Duration, members []harness.NodeID, o 
 		switch {
 		case w.To <= change:
 			s.noteLastingEffects(w, change-w.To < o.Settle)
-			if w.To+o.Recovery > s.From && !o.HaveServed(members, w.To, change) {
+			// A store serves throughout a change of members, and so needs no time to recover from it.
+			if !w.isCompletedChange() && w.To+o.Recovery > s.From && !o.HaveServed(members, w.To, change) {
 				s.From = w.To + o.Recovery
 			}
 		case w.From > change:
