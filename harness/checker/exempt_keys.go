@@ -68,7 +68,7 @@ func keysWrittenBefore(losses timeline.Faults, h *batch.History) map[string]bool
 	if len(losses) == 0 {
 		return nil
 	}
-	end := index.LastLossEnd(losses, h.Shared())
+	end := timeline.Attempts(h.Shared()).LastLossEnd(losses)
 	return keysWhere(h, func(op *harness.Op) bool { return op.Time <= end && op.Process >= 0 && op.F != harness.Get })
 }
 

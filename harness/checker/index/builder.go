@@ -82,8 +82,8 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 		return nil, first.err
 	}
 
-	b.x.Faults, b.x.lostDisks, b.x.PendingWork = timeline.Windows(b.nemesis), lostDisks(b.nemesis), b.unrest
-	b.x.AttemptedFaults = timeline.Attempts(b.nemesis)
+	b.x.Faults, b.x.AttemptedFaults = timeline.Windows(b.nemesis), timeline.Attempts(b.nemesis)
+	b.x.lostDisks, b.x.PendingWork = b.x.AttemptedFaults.LostDisks(), b.unrest
 
 	unrecorded := b.x.lostDisks
 	var changes []diskChange
@@ -94,7 +94,8 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 		}
 
 		changes = diskChangesOf(record)
-		unrecorded = slices.DeleteFunc(slices.Clone(unrecorded), func(d lostDisk) bool { return !d.whileRunning })
+		isRecorded := func(d timeline.LostDisk) bool { return !d.WhileRunning }
+		unrecorded = slices.DeleteFunc(slices.Clone(unrecorded), isRecorded)
 	}
 
 	slices.SortFunc(b.x.Keys, func(k, o *Key) int { return cmp.Compare(k.Name, o.Name) })

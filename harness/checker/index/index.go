@@ -30,14 +30,14 @@ type Index struct {
 	Lines       []harness.Op    // for explanations
 	Times       []time.Duration // time of each line
 	Keys        []*Key          // sorted by key; see also [Index.AllKeys]
-	Faults      []timeline.Window
-	lostDisks   []lostDisk
+	Faults      timeline.Faults
+	lostDisks   []timeline.LostDisk
 	Audits      []harness.Op  // completions of the nodes' audits
 	Disks       []byte        // the Result of the line with a simulation's record of its disks, or nil
 	PendingWork string        // why the cluster did not become quiescent; empty if it did
 	Terms       finding.Terms // the guarantees that the current checker enforces
 	// AttemptedFaults also has those whose injection has failed.
-	AttemptedFaults []timeline.Window
+	AttemptedFaults timeline.Faults
 	// SearchMemory limits a search of the current checker on one key, in bytes; 0: its default.
 	SearchMemory int64
 	// Built on first use, for checkers that allow for garbage-collected tombstones.
@@ -80,10 +80,10 @@ type Key struct {
 
 	Chains          [][]int32 // the writes of each chain
 	cells           int
-	lostDisks       []lostDisk      // those that the history's record of the disks does not account for
-	placements      *placementTable // which nodes stored each write; see Write.placement
-	UnknownContexts int             // number of writes whose context came from no earlier response
-	NoTombstones    bool            // deletes took effect, but no answer ever showed a tombstone
+	lostDisks       []timeline.LostDisk // those that the history's record of the disks does not account for
+	placements      *placementTable     // which nodes stored each write; see Write.placement
+	UnknownContexts int                 // number of writes whose context came from no earlier response
+	NoTombstones    bool                // deletes took effect, but no answer ever showed a tombstone
 	// TombstonesCollected is set if answers also cover deletes whose tombstones may have been
 	// garbage-collected.
 	TombstonesCollected bool

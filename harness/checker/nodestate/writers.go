@@ -144,12 +144,9 @@ func (w WriteOutcomes) MustAcceptWrites(n harness.NodeID, writing []harness.Node
 		return w.HasAcknowledgedWrite(n)
 	}
 
-	until := timeline.Forever
+	until := w.faults.FirstBegun()
 	if failed, found := w.FailedSinceLastAck(n).First(); found {
-		until = failed.Inv.Time
-	}
-	if len(w.faults) > 0 {
-		until = min(until, w.faults[0].Begun)
+		until = min(until, failed.Inv.Time)
 	}
 
 	earlyWriters := 0

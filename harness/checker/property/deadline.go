@@ -45,7 +45,7 @@ func allowForSlowConvergence(f harness.Finding, whole *batch.History, repair har
 
 	waited := formatSeconds(h[len(h)-1].Time - h[start].Time)
 	switch {
-	case slices.ContainsFunc(h, leavesNodesSeparated):
+	case timeline.Attempts(h).MayHaveLeftNodesSeparated():
 		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
 		f.Summary += ", but a fault could not be healed"
 	case slices.ContainsFunc(h[start:], isStillConverging):
@@ -176,19 +176,7 @@ func (s *copySamples) isLostEverywhere(k *sampledKey) bool {
 
 // mayStillConverge reports whether the store has not had its chance to converge.
 func mayStillConverge(h []harness.Op) bool {
-	return slices.ContainsFunc(h, isStillConverging) || slices.ContainsFunc(h, leavesNodesSeparated)
-}
-
-// leavesNodesSeparated reports whether a history line is the failed heal of a fault that may keep
-// running nodes from reaching each other.
-func leavesNodesSeparated(op harness.Op) bool {
-	if op.Fault == nil || op.Evidence == nil || op.Action != timeline.Heal || op.Kind == harness.OK {
-		return false
-	}
-
-	stillShows := func(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }
-	return op.Fault.Does(harness.BlocksLinks|harness.FreezesNodes|harness.RunsUserCode) &&
-		(op.Evidence.Healed == 0 || slices.ContainsFunc(op.Evidence.Probes, stillShows))
+	return slices.ContainsFunc(h, isStillConverging) || timeline.Attempts(h).MayHaveLeftNodesSeparated()
 }
 
 // isStillConverging reports whether a history line shows that the runner stopped waiting too early:

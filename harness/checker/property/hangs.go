@@ -128,23 +128,11 @@ func (rc *recoveryCheck) mayBeSlowness(g hangingNode) bool {
 	return g.Key == "" || answers < answersMin
 }
 
-// faultsAround returns the IDs of the faults that were active at a time, or shortly before it.
-func (rc *recoveryCheck) faultsAround(at time.Duration) []string {
-	ids := []string{}
-	for _, f := range rc.faults {
-		if f.Begun <= at && at-rc.recovery <= f.Healed {
-			ids = append(ids, f.Fault.ID)
-		}
-	}
-	return ids
-}
-
 // checkHangs records the nodes that hang, and returns them. It omits a node that has served
 // nothing since a fault, which [recoveryCheck.checkRecovery] reports as a failure to recover.
 func (rc *recoveryCheck) checkHangs() (hung []hangingNode) {
 	for _, g := range rc.hangingNodes() {
-		active := rc.faultsAround(g.since)
-		if !g.writes && len(active) > 0 && rc.isUnrecovered(g.node) {
+		if !g.writes && len(rc.faults.Around(g.since, g.since, rc.recovery)) > 0 && rc.isUnrecovered(g.node) {
 			continue
 		}
 		what := fmt.Sprintf("the %s through %s time out since %s", g.describeRequests(), g.node, story.Time(g.since))
@@ -178,7 +166,6 @@ func (rc *recoveryCheck) explainHang(g hangingNode) harness.Anomaly {
 // explainFailures describes requests that fail for good, and relates the first failure to the
 // faults.
 func (rc *recoveryCheck) explainFailures(g hangingNode, opening string) harness.Anomaly {
-	active := rc.faultsAround(g.since)
 	a := harness.Anomaly{
 		Key: g.Key,
 		Ops: slices.Clone(g.Proof),
@@ -199,7 +186,7 @@ func (rc *recoveryCheck) explainFailures(g hangingNode, opening string) harness.
 	}
 
 	if len(rc.faults) > 0 {
-		a.Faults = active
+		a.Faults = rc.faults.Around(g.since, g.since, rc.recovery).IDs()
 	}
 	return a
 }

@@ -109,7 +109,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 		return finding.Unknown("no client ran an operation")
 	}
 
-	free := faultFreeSpans(faults, uptime.AllowedRecoveryTime(l.pace), end)
+	free := faults.CalmSpans(uptime.AllowedRecoveryTime(l.pace), end)
 	var doubts []string
 	cause := doubt.NotServing
 	var longest time.Duration
@@ -156,15 +156,15 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 
 // describeRejections describes how the store failed to serve this class of requests while no fault
 // was active, or returns "".
-func (c requestClass) describeRejections(requests batch.Requests, down []outage, free []timeSpan) string {
+func (c requestClass) describeRejections(requests batch.Requests, down []outage, free timeline.Spans) string {
 	var total, lost time.Duration
 	var freeTimes batch.Intervals
 	for _, s := range free {
-		freeTimes.Add(s.from, s.to)
-		total += s.to - s.from
+		freeTimes.Add(s.From, s.To)
+		total += s.To - s.From
 		for _, d := range down {
 			if d.to-d.from >= outageDurationMin { // ignore the short gaps that aborted transactions cause
-				lost += s.overlap(d.timeSpan)
+				lost += d.overlap(timeSpan{s.From, s.To})
 			}
 		}
 	}

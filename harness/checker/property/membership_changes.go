@@ -3,7 +3,6 @@ package property
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/uptime"
@@ -73,14 +72,8 @@ func (rc *recoveryCheck) checkMembershipChanges() (summary string) {
 
 // doubtAboutChange returns why a pending change may not be the store's fault, or "".
 func (rc *recoveryCheck) doubtAboutChange(c membershipChange) string {
-	disturbed := slices.ContainsFunc(timeline.Attempts(rc.outline), func(w timeline.Window) bool {
-		over := !w.HealFailed && !w.Fault.LeavesDamage() && w.Healed <= c.Began-rc.disturbanceAfterHeal(w.Fault)
-		return w.Fault.ID != c.line.Fault.ID && w.Begun < c.Ended && !over &&
-			!(w.From == 0 && w.Fault.Does(harness.ChangesMembers)) // it only waited behind c
-	})
-
 	switch {
-	case disturbed:
+	case timeline.Attempts(rc.outline).MayHaveDisturbed(c.MemberChange, c.line.Fault.ID, rc.recovery):
 		return "another fault may have interfered with it"
 	case c.TookBefore == 0:
 		return fmt.Sprintf("no %s has completed before: check the membership commands, or raise "+
@@ -91,14 +84,4 @@ func (rc *recoveryCheck) doubtAboutChange(c membershipChange) string {
 		return "the machine was overloaded"
 	}
 	return ""
-}
-
-// disturbanceAfterHeal returns how long after its heal a fault may still disturb a membership
-// change. The result is 0 if the fault is itself a membership change, because its heal waits until
-// the store has finished.
-func (rc *recoveryCheck) disturbanceAfterHeal(f harness.Fault) time.Duration {
-	if f.Does(harness.ChangesMembers) {
-		return 0
-	}
-	return rc.recovery
 }

@@ -66,18 +66,3 @@ func findOutages(requests batch.Requests, writes bool) (all []outage) {
 	}
 	return all
 }
-
-// faultFreeSpans returns the periods of the load outside of all faults and their recovery times.
-func faultFreeSpans(faults timeline.Faults, recovery, end time.Duration) (free []timeSpan) {
-	var from time.Duration
-	for _, f := range faults {
-		if to := min(f.Begun, end); to > from {
-			free = append(free, timeSpan{from, to})
-		}
-		from = max(from, min(f.Healed, end)+recovery)
-	}
-	if end > from {
-		free = append(free, timeSpan{from, end})
-	}
-	return free
-}

@@ -114,7 +114,7 @@ func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
 		refused++
 	}
 
-	afterFault := len(rc.faults) > 0 && rc.faults[0].Begun <= g.since
+	afterFault := rc.faults.FirstBegun() <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
 		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, quotedErrorLenMax),
 		story.Count(refused, "key", "keys"))

@@ -74,14 +74,14 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 // beganToFailAfterFault reports whether a node had answered requests before the first fault, and had
 // failed none of its reads.
 func (rc *recoveryCheck) beganToFailAfterFault(n harness.NodeID) (hasAnswered bool) {
-	faults := timeline.Attempts(rc.outline)
-	if len(faults) == 0 {
+	firstFault := timeline.Attempts(rc.outline).FirstBegun()
+	if firstFault == timeline.Forever {
 		return false
 	}
 
 	for op := range rc.history.Lines() {
 		switch {
-		case op.Process < 0 || op.Node != n || op.Kind == harness.Invoke || op.Time >= faults[0].Begun:
+		case op.Process < 0 || op.Node != n || op.Kind == harness.Invoke || op.Time >= firstFault:
 		case op.Kind == harness.OK:
 			hasAnswered = true
 		case !op.Changes():

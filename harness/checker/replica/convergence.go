@@ -41,7 +41,8 @@ func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 		case !state.Differ:
 		case mayStillChange(k, x):
 			state.Class = finalstate.Changing
-		case x.Terms.NoAntiEntropy && x.NodesFailed() && k.DifferByUnfinished(x, state.Reads):
+		case x.Terms.NoAntiEntropy && x.AttemptedFaults.MayHaveInterruptedWrites() &&
+			k.DifferByUnfinished(x, state.Reads):
 			state.Class, halfWritten = finalstate.Converged, halfWritten+1
 		case !x.Terms.ThroughNodes: // the copies of a quiescent store have no excuse for differing
 			state.Class = finalstate.Divergent

@@ -84,7 +84,7 @@ type availabilityCheck struct {
 	claim       Claim
 	history     *batch.History
 	requests    batch.Requests
-	faults      []timeline.Window
+	faults      timeline.Faults
 	periods     []steadyPeriod
 	overloads   overloadPeriods
 	reliable    map[string]bool                 // by class: whether requests rarely fail without faults
@@ -112,12 +112,8 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 	}
 
 	// The time before the first fault shows how often requests fail anyway.
-	calm := timeline.Forever
-	for _, w := range c.faults {
-		calm = min(calm, w.Begun)
-	}
 	asked, failed := map[string]float64{}, map[string]float64{}
-	for r := range requests.Between(0, calm).All() {
+	for r := range requests.Between(0, c.faults.FirstBegun()).All() {
 		if asked[streamOf(r).class]++; !r.Served() || r.Inv.IsCustom { // a transaction may abort
 			failed[streamOf(r).class]++
 		}

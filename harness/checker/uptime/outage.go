@@ -141,15 +141,8 @@ func (c *availabilityCheck) failsBeyondRecoveryTime(own batch.Requests) bool {
 // hadServedSinceRestart reports whether a stream had served before a period, and since its node's
 // last restart. A node may need more peers to start than to keep running.
 func (c *availabilityCheck) hadServedSinceRestart(own requestStream, s steadyPeriod) bool {
-	var restarted time.Duration
-	for _, w := range c.faults {
-		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.From && slices.Contains(w.Fault.Nodes, own.node) {
-			restarted = max(restarted, w.From)
-		}
-	}
-
 	firstServed, hasServed := c.firstServed[own]
-	from := max(restarted, firstServed)
+	from := max(c.faults.LastRestart(own.node, s.From), firstServed)
 	return hasServed && c.requests.Overlapping(from, s.To).Since(from).Where(own.has).Contains(batch.Request.Served)
 }
 

@@ -5,7 +5,8 @@
 // answer three questions:
 //
 //   - May this write be lost? See [Loss], [Faults.DiskLosses], [Faults.MayHaveMissedReplica] and
-//     [Faults.LossOfAllCopies].
+//     [Faults.LossOfAllCopies]. The reference store reports where a write is, so [Faults.LostDisks] and
+//     [Faults.MayHaveStoppedPropagation] can be more exact.
 //   - Must this node serve? [Faults.SteadyPeriods] has the members of each moment, and a [Reach]
 //     says which of them could reach each other. Failure detection takes seconds, and
 //     [Timeline.Stable] allows for that.

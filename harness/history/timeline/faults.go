@@ -12,8 +12,10 @@ import (
 type Faults []Window
 
 // Windows lists the faults that were injected, in order.
-func Windows(h []harness.Op) Faults {
-	out := Attempts(h).Where(Window.wasInjected)
+func Windows(h []harness.Op) Faults { return Attempts(h).injected() }
+
+func (all Faults) injected() Faults {
+	out := all.Where(Window.wasInjected)
 	slices.SortStableFunc(out, func(a, b Window) int { return cmp.Compare(a.From, b.From) })
 	return out
 }
@@ -63,9 +65,57 @@ func (all Faults) Nodes() (nodes []harness.NodeID) {
 	return slices.Compact(nodes)
 }
 
+// Around returns the faults that were active in an interval, or were healed at most recovery before it.
+func (all Faults) Around(from, to, recovery time.Duration) Faults {
+	return all.Where(func(w Window) bool { return w.Begun <= to && from-recovery <= w.Healed })
+}
+
+// IDs returns the faults' IDs. The result is never nil.
+func (all Faults) IDs() []string {
+	ids := make([]string, len(all))
+	for i, w := range all {
+		ids[i] = w.Fault.ID
+	}
+	return ids
+}
+
+// FirstBegun returns when the first fault began, or [Forever].
+func (all Faults) FirstBegun() time.Duration {
+	first := Forever
+	for _, w := range all {
+		first = min(first, w.Begun)
+	}
+	return first
+}
+
 // AreGone reports whether each fault [Window.IsGone].
 func (all Faults) AreGone() bool {
 	return !slices.ContainsFunc(all, func(w Window) bool { return !w.IsGone() })
+}
+
+// MayHaveLeftNodesSeparated reports whether a heal has failed, so that running nodes may still not
+// reach each other.
+func (all Faults) MayHaveLeftNodesSeparated() bool {
+	separating := all.With(harness.BlocksLinks | harness.FreezesNodes | harness.RunsUserCode)
+	return slices.ContainsFunc(separating, func(w Window) bool {
+		return w.HealFailed && w.LastLine != nil && (w.LastLine.Evidence.Healed == 0 || w.showsAfterHeal())
+	})
+}
+
+// MayHaveDisturbed reports whether another fault may have interfered with a change of members that
+// belongs to the fault with this ID. A fault disturbs until recovery after its heal, unless it is itself
+// a change of members, whose heal waits for the store.
+func (all Faults) MayHaveDisturbed(change harness.MemberChange, id string, recovery time.Duration) bool {
+	return slices.ContainsFunc(all, func(w Window) bool {
+		healedBy, isChange := change.Began-recovery, w.Fault.Does(harness.ChangesMembers)
+		if isChange {
+			healedBy = change.Began
+		}
+
+		isOver := !w.HealFailed && !w.Fault.LeavesDamage() && w.Healed <= healedBy
+		onlyWaited := isChange && !w.wasInjected()
+		return w.Fault.ID != id && w.Begun < change.Ended && !isOver && !onlyWaited
+	})
 }
 
 // LastHeal returns when the last heal ended, or 0 if there was no fault.

@@ -63,6 +63,16 @@ func (all Faults) DiskDamage() Spans {
 // Restarts returns the times in which nodes may have got new processes.
 func (all Faults) Restarts() Spans { return all.With(harness.MayRestart | harness.RunsTask).Spans() }
 
+// LastRestart returns when the last of the faults that had begun by a time may have stopped a node, or 0.
+func (all Faults) LastRestart(n harness.NodeID, by time.Duration) (at time.Duration) {
+	for _, w := range all.With(harness.MayRestart) {
+		if w.Begun <= by && slices.Contains(w.Fault.Nodes, n) {
+			at = max(at, w.From)
+		}
+	}
+	return at
+}
+
 // ReplicationTime is how long a store is assumed to need to copy a write to its other replicas.
 const ReplicationTime = 2 * time.Second
 
@@ -104,8 +114,4 @@ func (all Faults) LossOfAllCopies(layout harness.Layout, hasOneCopy bool) (at ti
 }
 
 // hasServedAgain reports whether the heal has seen all that it expects, such as nodes that serve.
-func (w Window) hasServedAgain() bool {
-	return w.IsVerified() && !slices.ContainsFunc(w.LastLine.Evidence.Probes, func(p harness.Probe) bool {
-		return p.When == "after" && p.Got != p.Want
-	})
-}
+func (w Window) hasServedAgain() bool { return w.IsVerified() && !w.showsAfterHeal() }

@@ -58,6 +58,22 @@ func (all Faults) Spans() (spans Spans) {
 	return spans
 }
 
+// CalmSpans returns the times until end that are outside of all faults, and of the recovery after them.
+// The faults must be in the order in which they began. These spans have no Fault.
+func (all Faults) CalmSpans(recovery, end time.Duration) (calm Spans) {
+	var from time.Duration
+	for _, w := range all {
+		if to := min(w.Begun, end); to > from {
+			calm = append(calm, Span{From: from, To: to})
+		}
+		from = max(from, min(w.Healed, end)+recovery)
+	}
+	if end > from {
+		calm = append(calm, Span{From: from, To: end})
+	}
+	return calm
+}
+
 // SpansWithoutEnd returns spans for faults whose effect outlasts their heal.
 func (all Faults) SpansWithoutEnd() (spans Spans) {
 	for _, w := range all {

@@ -81,6 +81,13 @@ func (w Window) IsGone() bool {
 	return w.IsVerified() || w.LastLine != nil && w.LastLine.Evidence.Missed && len(w.LastLine.Evidence.Problems) == 1
 }
 
+// showsAfterHeal reports whether a probe has found the fault's effect after its heal.
+func (w Window) showsAfterHeal() bool {
+	return w.LastLine != nil && slices.ContainsFunc(w.LastLine.Evidence.Probes, func(p harness.Probe) bool {
+		return p.When == "after" && p.Got != p.Want
+	})
+}
+
 // End returns when the heal ended, or [Forever] if the fault may have outlasted it.
 func (w Window) End() time.Duration {
 	if w.HealFailed && !w.IsGone() {
