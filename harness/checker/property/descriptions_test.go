@@ -186,6 +186,7 @@ var trueLines = map[string]func(describedStore) []string{
 	"durable-replicas": always("durable-replicas: true"),
 	"zones":            always("zones: [a, b, c]"),
 	"listings":         always("listings: {ordered: true}"),
+	"normalizes":       always(`normalizes: ["empty values"]`),
 	"ttl-granularity":  always("ttl-granularity: 1m"),
 	"startup":          always("startup: 1h"),
 	"timeout":          always("timeout: 1m"),
