@@ -43,7 +43,7 @@ func withFailedCalls(workload string, res harness.Result, earlier persistentStat
 	h.planner, h.Progressf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
 	observer := newHistoryObserver(round{})
-	observer.calls[workload] = false
+	observer.calls[workload] = callOutcomes{}
 
 	var e logEntry
 	h.recordFunctionSupport(&e, &attempt{Result: res, observer: observer})
