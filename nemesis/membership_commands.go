@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/parallel"
 )
 
 // The membership of a third-party store is changed by commands from its target file. Such a store
@@ -425,18 +425,14 @@ func (ch commandDrivenChange) fetchViews(
 ) (map[harness.NodeID]harness.MemberView, error) {
 	got, errs := make([]harness.MemberView, len(nodes)), make([]error, len(nodes))
 	_ = ch.reg.withoutLock(ctx, func() error {
-		var asking sync.WaitGroup
-		for i, n := range nodes {
-			asking.Go(func() {
-				if asksSettled {
-					got[i], errs[i] = ch.store.View(ctx, ch.cluster, n)
-					return
-				}
-				got[i].Settled = true
-				got[i].Members, errs[i] = ch.commands.MembersListedBy(ctx, ch.cluster, n)
-			})
-		}
-		asking.Wait()
+		parallel.Each(nodes, func(i int, n harness.NodeID) {
+			if asksSettled {
+				got[i], errs[i] = ch.store.View(ctx, ch.cluster, n)
+				return
+			}
+			got[i].Settled = true
+			got[i].Members, errs[i] = ch.commands.MembersListedBy(ctx, ch.cluster, n)
+		})
 		return nil
 	})
 

@@ -2,9 +2,9 @@ package runner
 
 import (
 	"slices"
-	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/parallel"
 )
 
 const (
@@ -28,15 +28,11 @@ func (r *loadPhase) readBeforeRepair(clients *directClients) {
 	keys := slices.DeleteFunc(slices.Clone(r.keys), func(key string) bool { return !mayBeReread(key) })
 	stride := len(nodes) * (1 + len(keys)/(len(nodes)*readsBeforeRepairMax+1))
 
-	var reading sync.WaitGroup
-	for first, n := range nodes {
-		reading.Go(func() {
-			for i, failures := first, 0; i < len(keys) && failures < failuresBeforeRepairMax; i += stride {
-				if clients.send(harness.Op{F: harness.Get, Key: keys[i], Node: n}).Kind != harness.OK {
-					failures++
-				}
+	parallel.Each(nodes, func(first int, n harness.NodeID) {
+		for i, failures := first, 0; i < len(keys) && failures < failuresBeforeRepairMax; i += stride {
+			if clients.send(harness.Op{F: harness.Get, Key: keys[i], Node: n}).Kind != harness.OK {
+				failures++
 			}
-		})
-	}
-	reading.Wait()
+		}
+	})
 }

@@ -6,12 +6,12 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/panics"
+	"cartwheel/internal/parallel"
 )
 
 // A store with few keys finishes moving them to a new owner before a fault that is aimed at the
@@ -53,19 +53,15 @@ func (r startPhase) writeFillerKeys(ctx context.Context) {
 
 	deadline := r.now() + min(prefillTimeLimit, r.opts.StartLimit)
 	var begun, written atomic.Int64
-	var writing sync.WaitGroup
-	for _, n := range slices.Repeat(r.initialClientNodes(), prefillWritersPerNode) {
-		writing.Go(func() {
-			_ = panics.Catch(func() error { // the load will show what is wrong
-				return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {
-					i := begun.Add(1)
-					return i, filled+i <= prefillKeyCount && r.now() < deadline
-				})
+	parallel.Each(slices.Repeat(r.initialClientNodes(), prefillWritersPerNode), func(_ int, n harness.NodeID) {
+		_ = panics.Catch(func() error { // the load will show what is wrong
+			return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {
+				i := begun.Add(1)
+				return i, filled+i <= prefillKeyCount && r.now() < deadline
 			})
 		})
-	}
+	})
 
-	writing.Wait()
 	filled += written.Load()
 	if r.opts.Series != nil {
 		r.opts.Series.prefilledKeys = filled

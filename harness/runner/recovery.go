@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
+	"cartwheel/internal/parallel"
 )
 
 // recoveryTracker stretch a schedule by the time that a store takes to serve again after a fault. A
@@ -222,28 +223,19 @@ const (
 func (r *loadPhase) awaitRestartedNodes(
 	ctx context.Context, f harness.Fault, e *harness.Evidence, nodes []harness.NodeID,
 ) {
-	probes := make([]harness.Probe, len(nodes))
-	var waiting sync.WaitGroup
-	for i, n := range nodes {
-		waiting.Go(func() {
-			err := r.awaitRestartedNode(ctx, n)
-			if err == nil {
-				r.recoveries.overdueNodes.Delete(n)
-				r.rereadCopiesAfterRestart(ctx, f, n)
-			} else if ctx.Err() == nil {
-				r.recoveries.overdueNodes.Store(n, true)
-				if !r.recoveries.givenUp.Load() {
-					r.progress.addNote(r.describeAbandonedNode(n, err))
-				}
+	probes := parallel.Map(nodes, func(n harness.NodeID) harness.Probe {
+		err := r.awaitRestartedNode(ctx, n)
+		if err == nil {
+			r.recoveries.overdueNodes.Delete(n)
+			r.rereadCopiesAfterRestart(ctx, f, n)
+		} else if ctx.Err() == nil {
+			r.recoveries.overdueNodes.Store(n, true)
+			if !r.recoveries.givenUp.Load() {
+				r.progress.addNote(r.describeAbandonedNode(n, err))
 			}
-			probes[i] = harness.Probe{
-				When: "after", What: string(n) + " serves", Want: true, Got: err == nil,
-				Time: r.now(),
-			}
-		})
-	}
-
-	waiting.Wait()
+		}
+		return harness.Probe{When: "after", What: string(n) + " serves", Want: true, Got: err == nil, Time: r.now()}
+	})
 	e.Probes, e.Healed = append(e.Probes, probes...), r.now()
 }
 

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/parallel"
 )
 
 const (
@@ -24,7 +25,9 @@ const (
 	// After a failed read, the sampling of a node pauses for sampleFailureBackoff. The pause
 	// doubles with each further failure, and is reset when a read succeeds or a fault is healed.
 	sampleFailureBackoff = time.Second
-	sampleAction         = "sample" // the Action of these reads
+	// sampleLagStep is longer than the nanoseconds by which other requests of a simulation are set apart.
+	sampleLagStep = 101 * time.Nanosecond
+	sampleAction  = "sample" // the Action of these reads
 
 	copyReadKeysMax  = 100                    // most keys of one crash, and in one node's queue
 	preCrashReadLead = 500 * time.Millisecond // how long before a crash its reads start
@@ -76,11 +79,11 @@ func (r *loadPhase) startCopySampling(ctx context.Context) (stop func()) {
 	s.queues, s.readBeforeCrash = make(map[harness.NodeID]chan sampleRequest), make(map[nodeCrash][]string)
 	s.rand = RandomStream(r.opts.Seed, "samples")
 	var reading sync.WaitGroup
-	for _, n := range slices.Compact(
+	for i, n := range slices.Compact(
 		slices.Sorted(slices.Values(r.recording.Plan.Layout.ClientNodes(r.allClientNodes())))) {
 		queue := make(chan sampleRequest, copyReadKeysMax)
 		s.queues[n] = queue
-		reading.Go(func() { r.runNodeCopySampler(ctx, n, queue, over) })
+		reading.Go(func() { r.runNodeCopySampler(ctx, n, time.Duration(1+i)*sampleLagStep, queue, over) })
 	}
 
 	return func() {
@@ -90,8 +93,9 @@ func (r *loadPhase) startCopySampling(ctx context.Context) (stop func()) {
 	}
 }
 
+// runNodeCopySampler waits for lag before each read, so that no two reads of a simulation begin at once.
 func (r *loadPhase) runNodeCopySampler(
-	ctx context.Context, n harness.NodeID, queue <-chan sampleRequest, over <-chan struct{},
+	ctx context.Context, n harness.NodeID, lag time.Duration, queue <-chan sampleRequest, over <-chan struct{},
 ) {
 	var pause, resume time.Duration
 	var heals int32
@@ -100,6 +104,10 @@ func (r *loadPhase) runNodeCopySampler(
 		case <-over:
 			return
 		case s := <-queue:
+			if !r.sleepUntil(ctx, r.now()+lag, over) {
+				return
+			}
+
 			c, done := r.lockCopyReader(ctx, n)
 			if now := r.sampler.heals.Load(); now != heals {
 				heals, pause, resume, c.ownersFailures = now, 0, 0, 0
@@ -210,8 +218,8 @@ func (r *loadPhase) startCopyReadsBeforeCrash(
 		nodes = r.nodes
 	}
 
-	for _, n := range r.recording.Plan.Layout.ClientNodes(nodes) {
-		reading.Go(func() {
+	reading.Go(func() {
+		parallel.Each(r.recording.Plan.Layout.ClientNodes(nodes), func(_ int, n harness.NodeID) {
 			read, crash := make(map[string]int), nodeCrash{f.ID, n}
 			for r.now() < at-property.DiskSyncGrace && ctx.Err() == nil {
 				write, ok := s.newestUnreadWrite(read)
@@ -230,7 +238,7 @@ func (r *loadPhase) startCopyReadsBeforeCrash(
 				read[write.key] = write.index
 			}
 		})
-	}
+	})
 	return reading
 }
 

@@ -52,6 +52,7 @@ type nodeProcess struct {
 	transport nodeTransport // its connection to the network
 	process   Process       // nil until Open has returned
 	ended     chan struct{} // closed when the process ends
+	began     time.Time     // when it began to listen
 }
 
 func newMachine(c *Cluster, id harness.NodeID) *machine {
@@ -98,7 +99,7 @@ func (v *machine) start(ctx context.Context) error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 
-	v.current = p
+	v.current, p.began = p, time.Now()
 	v.cluster.recordEvent(trace.Start, v.id, "")
 	return nil
 }
@@ -169,6 +170,10 @@ func (v *machine) currentProcess() *nodeProcess {
 
 // detachProcess detaches the current process from the machine and returns it, or nil.
 func (v *machine) detachProcess() *nodeProcess {
+	if p := v.currentProcess(); p != nil && p.began.Equal(time.Now()) {
+		time.Sleep(time.Nanosecond) // its peers react to its start at this instant
+	}
+
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	p := v.current

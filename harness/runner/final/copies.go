@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/history/timeline"
+	"cartwheel/internal/parallel"
 )
 
 // diagnosticCopyKeysMax limits for how many keys the local copies are read when no claim needs
@@ -118,15 +118,13 @@ func (f *keyReader) readCopies(
 ) (read int, failed map[harness.NodeID][]string) {
 	nodes := f.Members()
 	last, counts := make([][]string, len(nodes)), make([]int, len(nodes))
-	var reading sync.WaitGroup
-	for i, n := range nodes {
+	parallel.Each(nodes, func(i int, n harness.NodeID) {
 		namesOwners := func(key int) bool {
 			return f.rounds == 0 && (f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2)
 		}
-		reading.Go(func() { counts[i], last[i] = f.readCopiesOf(ctx, n, keys, untilSettled, namesOwners) })
-	}
+		counts[i], last[i] = f.readCopiesOf(ctx, n, keys, untilSettled, namesOwners)
+	})
 
-	reading.Wait()
 	failed = make(map[harness.NodeID][]string)
 	f.copyRounds++
 	for i, n := range nodes {

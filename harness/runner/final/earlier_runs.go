@@ -18,6 +18,7 @@ import (
 	"cartwheel/harness/history/errorkind"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
+	"cartwheel/internal/parallel"
 )
 
 const (
@@ -124,15 +125,13 @@ func (r *phase) readEarlierRun(
 	firstKey := r.opts.Stream("earlier nodes").IntN(max(len(nodes), 1))
 	for isFirst := true; ok; isFirst = false {
 		var shown sync.Map // by key
-		var reading sync.WaitGroup
-		for i, n := range nodes {
+		parallel.Each(nodes, func(i int, n harness.NodeID) {
 			puts := left
 			if isFirst {
 				puts = everyNth(left, len(nodes), (firstKey+i)%len(nodes))
 			}
-			reading.Go(func() { r.readEarlierKeysViaNode(ctx, reader, n, e.plan.Terms.Prefix, puts, &shown) })
-		}
-		reading.Wait()
+			r.readEarlierKeysViaNode(ctx, reader, n, e.plan.Terms.Prefix, puts, &shown)
+		})
 		left = slices.DeleteFunc(slices.Clone(left), func(put harness.Op) bool {
 			_, ok := shown.Load(put.Key)
 			return ok

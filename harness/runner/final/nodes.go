@@ -6,17 +6,17 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/internal/panics"
+	"cartwheel/internal/parallel"
 )
 
 // findNonServingMembers returns a report for each member that does not serve after the final reads.
 func (r *phase) findNonServingMembers(ctx context.Context) map[harness.NodeID]nodestate.Report {
-	if harness.Simulated(r.opts.Plan.Backend) {
+	if harness.Simulated(r.opts.Plan.Backend) && !r.opts.Observed {
 		return nil
 	}
 
@@ -75,13 +75,7 @@ func (r *phase) probeAndConclude(ctx context.Context, nodes []harness.NodeID) no
 
 // examineConcurrently examines nodes at the same time, and returns the results that are not zero.
 func examineConcurrently[T comparable](nodes []harness.NodeID, examine func(harness.NodeID) T) map[harness.NodeID]T {
-	results := make([]T, len(nodes))
-	var examining sync.WaitGroup
-	for i, n := range nodes {
-		examining.Go(func() { results[i] = examine(n) })
-	}
-	examining.Wait()
-
+	results := parallel.Map(nodes, examine)
 	var zero T
 	byNode := make(map[harness.NodeID]T)
 	for i, n := range nodes {

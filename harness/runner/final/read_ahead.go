@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/optional"
 	"cartwheel/internal/panics"
+	"cartwheel/internal/parallel"
 )
 
 // readAheadKeys is how many keys are read concurrently before their lines are written. Fewer than
@@ -64,7 +65,6 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) (covered int) 
 	var failures []harness.Op
 	var mu sync.Mutex // guards f.prefetched and failures
 	var next atomic.Int64
-	var reading sync.WaitGroup
 	read := func(key string) bool {
 		nodes, err := f.reader.Replicas(ctx, f.opts.Cluster, key)
 		for i, n := range f.sortDamagedLast(f.equal.inOrderOfReads(key, nodes)) {
@@ -92,19 +92,16 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) (covered int) 
 	}
 
 	end := f.Now() + readAheadTime
-	for range readers {
-		reading.Go(func() {
-			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
-				if !read(keys[i]) {
-					next.Store(int64(len(keys)))
-				}
-				if f.Now() > end {
-					return
-				}
+	parallel.Each(make([]struct{}, readers), func(int, struct{}) {
+		for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
+			if !read(keys[i]) {
+				next.Store(int64(len(keys)))
 			}
-		})
-	}
-	reading.Wait()
+			if f.Now() > end {
+				return
+			}
+		}
+	})
 
 	for _, done := range failures {
 		f.recordSideRequest(done)
