@@ -5,11 +5,12 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
-	"sync"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/history/batch"
+	"cartwheel/internal/parallel"
 )
 
 // fullyReadKeys is how many keys with equal copies are still read like any other. They show whether
@@ -18,7 +19,7 @@ const fullyReadKeys = 24
 
 // equalCopies has the keys whose local copies were equal before the final reads. Any replica gives
 // the same answer for such a key, so it is read only through one node, and through those that may
-// have cached an earlier value. That is enough if these reads show the copies.
+// have cached another answer. That is enough if these reads show the copies.
 type equalCopies struct {
 	byKey     map[string]property.EqualCopies
 	fullyRead map[string]bool
@@ -40,6 +41,7 @@ func (f *keyReader) trustEqualCopies(byKey map[string]property.EqualCopies) erro
 	}
 
 	f.equal = equalCopies{byKey: byKey, fullyRead: map[string]bool{}, mayCache: nodesWithEarlierValues(h)}
+	maps.Copy(f.equal.mayCache, nodesWithOtherAnswers(h, byKey))
 	for _, key := range sampleKeys(f.opts.Stream("equal copies"), slices.Sorted(maps.Keys(byKey)), fullyReadKeys) {
 		f.equal.fullyRead[key] = true
 	}
@@ -59,6 +61,18 @@ func nodesWithEarlierValues(h *batch.History) map[keyOnNode]bool {
 		last, isWritten := lastWrites[r.Inv.Key]
 		if isWritten && r.Inv.Index != last.Inv.Index && r.Inv.Time <= last.Done.Time {
 			nodes[keyOnNode{r.Inv.Key, r.Inv.Node}] = true
+		}
+	}
+	return nodes
+}
+
+// nodesWithOtherAnswers returns the nodes that have shown a client anything else than a key's copies.
+func nodesWithOtherAnswers(h *batch.History, byKey map[string]property.EqualCopies) map[keyOnNode]bool {
+	nodes := map[keyOnNode]bool{}
+	for op := range h.Lines() {
+		copies, isEqual := byKey[op.Key]
+		if isEqual && op.F == harness.Get && op.Kind == harness.OK && !copies.AreShownBy(*op) {
+			nodes[keyOnNode{strings.Clone(op.Key), harness.NodeID(strings.Clone(string(op.Node)))}] = true
 		}
 	}
 	return nodes
@@ -121,17 +135,11 @@ func (f *keyReader) repeatReadsInDoubt(ctx context.Context, keys []string) (wron
 
 // forgetChangedCopies reads the equal copies again, because a late write may have reached one.
 func (f *keyReader) forgetChangedCopies(ctx context.Context) {
-	keys, nodes := selectKeys(f.load.Keys, f.equal.needsFewReads), f.Members()
-	changed := make([][]string, len(nodes))
-
-	var reading sync.WaitGroup
-	for i, n := range nodes {
-		reading.Go(func() {
-			held := selectKeys(keys, func(key string) bool { return slices.Contains(f.equal.byKey[key].Nodes, n) })
-			changed[i] = f.changedCopiesOf(ctx, n, held)
-		})
-	}
-	reading.Wait()
+	keys := selectKeys(f.load.Keys, f.equal.needsFewReads)
+	changed := parallel.Map(f.Members(), func(n harness.NodeID) []string {
+		held := selectKeys(keys, func(key string) bool { return slices.Contains(f.equal.byKey[key].Nodes, n) })
+		return f.changedCopiesOf(ctx, n, held)
+	})
 	f.equal.forget(slices.Concat(changed...))
 }
 
