@@ -1,8 +1,12 @@
 package engine
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
+	"time"
+
+	"cartwheel/harness"
 )
 
 // A Placement has what decides on which nodes a hash ring puts the keys of a run, as PREFIX or
@@ -28,3 +32,12 @@ func (p Placement) Prefix() string {
 
 // Network returns the text that selects the nodes' addresses.
 func (p Placement) Network() string { return string(p)[strings.Index(string(p), "@")+1:] }
+
+// KeyPrefix returns the prefix for the keys of a run. In a simulation it depends only on the seed.
+func (t Test) KeyPrefix() string {
+	began := time.Now()
+	if harness.Simulated(t.Cluster) {
+		began = time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC).Add(time.Duration(t.Seed%1e9) * time.Second)
+	}
+	return cmp.Or(t.Placement.Prefix(), harness.NewKeyPrefix(began))
+}

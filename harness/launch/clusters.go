@@ -43,7 +43,7 @@ func (j Job) checkStartable(s target.Store) error {
 	switch {
 	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
 		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster, strings.Join(Clusters(), ", "))
-	case Simulated(j.Cluster) && !j.placeholderStore().Info().CanSimulate:
+	case Simulated(j.Cluster) && !j.placeholderStore().Info().CanSimulate && !j.simulatesTargetFile(s):
 		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
 	case !Simulated(j.Cluster) && s.Pods == nil:
 		return engine.Invalidf("%s has no image to start: attach to running containers (--attach), "+
@@ -141,7 +141,11 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 		tier.Wire.RoundArrivalsTo = simTiesRoundingUnit
 	}
 
-	fresh, reached := reference.Simulate(tier, o.Workload.Store)
+	fresh, reached, err := p.simulation(tier)
+	if err != nil {
+		return engine.NotStartedResult(err)
+	}
+
 	o.Target, o.Started = reached, time.Now()
 	rec, err := sim.Run(ctx, fresh, o)
 	if rec == nil {
@@ -153,4 +157,13 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 
 	res, cerr := runner.Conclude(ctx, o, rec.Recording)
 	return res, errors.Join(err, cerr)
+}
+
+// simulation returns a function that makes the cluster of the run, and the target that connects to it.
+func (p preparedJob) simulation(tier sim.Options) (func() (*sim.Cluster, error), harness.Target, error) {
+	if t, ok := p.store.Protocol.(*simulatedTarget); ok {
+		return p.simulationOfTargetFile(tier, t)
+	}
+	newCluster, reached := reference.Simulate(tier, p.Options.Workload.Store)
+	return newCluster, reached, nil
 }

@@ -184,6 +184,10 @@ func (j Job) resolveTarget() (s target.Store, err error) {
 		}
 		s.Protocol, s.AnySetting = thirdparty.NewProgramProtocol(words, j.Dir), true
 	}
+	if j.simulatesTargetFile(s) {
+		s.Protocol = &simulatedTarget{seed: j.Seed, opened: map[harness.NodeID]int{}}
+		s.Crashes.Events = nil // a simulation does not follow logs
+	}
 	if s, err = s.WithRepair(j.ReplicaRepair); err != nil {
 		return s, err
 	}

@@ -83,6 +83,18 @@ type FaultChoice struct {
 	NeedsNames bool // the kind must not be used without names
 }
 
+// HasFaults reports whether the offer has all faults of a list such as "kill=one+all,pause".
+func (o Offer) HasFaults(list string) bool {
+	for kind, names := range engine.ParseNemesisList(list) {
+		i := slices.IndexFunc(o.Faults, func(c FaultChoice) bool { return c.Kind == kind })
+		lacks := func(name string) bool { return !slices.Contains(o.Faults[i].Names, name) }
+		if i < 0 || names == nil && o.Faults[i].NeedsNames || slices.ContainsFunc(names, lacks) {
+			return false
+		}
+	}
+	return true
+}
+
 // Survey finds out which workloads and faults a target supports. It builds images, and may start a
 // compose file as a trial. The workload "all" stands for every supported one. The test's nemeses
 // limit the faults. Naming an unsupported workload or fault is an error.
@@ -133,7 +145,7 @@ func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error)
 	o.Programs, o.Diskless = thirdparty.IsProgram(p.store.Protocol), p.store.Diskless
 	o.CanAlternateFaults, o.Events = info.Recovery == runner.Observed, p.store.Crashes.Events
 
-	o.StartsNodes = !j.hasExternalNodes() && info.SharesClusters
+	o.StartsNodes = !j.hasExternalNodes() && info.SharesClusters && !Simulated(j.Cluster)
 	if o.StartsNodes {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 		o.Values = j.withStrongestValuesFirst(ctx, o.Values)

@@ -24,6 +24,8 @@ type Settings struct {
 	GRPC      bool     // with real gRPC
 	Ties      bool     // with messages that arrive at the same instant
 	Workloads []string // a seed uses the workload with the index seed mod len
+
+	variants []targetVariant // of the target file, if there is one
 }
 
 // A Search runs many seeds on the simulated cluster.
@@ -46,14 +48,21 @@ type Search struct {
 	ReportMetric     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
-// Check validates the test of one seed per workload.
-func (s Settings) Check(ctx context.Context, first uint64) error {
+// Prepare finds out what a target file offers, and validates the test of one seed per workload. It must
+// precede [Settings.JobForSeed].
+func (s *Settings) Prepare(ctx context.Context, first uint64) (err error) {
 	if len(s.Workloads) == 0 {
 		return fmt.Errorf("%w: no workload", program.ErrUsage)
 	}
 	if s.GRPC && s.Ties {
 		return engine.Invalidf("--grpc and --ties cannot be combined")
 	}
+	if s.hasTargetFile() {
+		if s.variants, err = s.surveyTargetFile(ctx); err != nil {
+			return err
+		}
+	}
+
 	for seed := range campaign.Range(first, len(s.Workloads)) {
 		if err := launch.Check(ctx, s.JobForSeed(seed)); err != nil {
 			return err
@@ -72,24 +81,29 @@ func (s Settings) cluster() string {
 	return sim.Backend
 }
 
+func (s Settings) varies() bool { return slices.Contains(s.Job.Settings, reference.Vary+"=true") }
+
 // When settings vary, one seed in grpcEvery uses real gRPC, which takes twice as long.
 const grpcEvery = 8
 
 // JobForSeed returns the job of a seed.
 func (s Settings) JobForSeed(seed uint64) launch.Job {
+	if s.hasTargetFile() {
+		return s.jobOfTargetFile(seed)
+	}
+
 	j := s.Job
 	j.Cluster = s.cluster()
-	varies := slices.Contains(j.Settings, reference.Vary+"=true")
 	j.Seed, j.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
 	if j.Workload == "all" {
 		j.Workload = reference.RandomWorkload(seed)
 	}
-	if varies && j.Nemesis == engine.AllNemeses {
+	if s.varies() && j.Nemesis == engine.AllNemeses {
 		if j.Nemesis = reference.RandomNemeses(seed, j.Workload); j.Nodes > 0 {
 			j.Nemesis = reference.NemesesForClusterSize(j.Nemesis, j.Nodes)
 		}
 	}
-	if varies && j.Cluster == sim.Backend && seed%grpcEvery == grpcEvery-1 {
+	if s.varies() && j.Cluster == sim.Backend && seed%grpcEvery == grpcEvery-1 {
 		j.Cluster = sim.BackendGRPC
 	}
 	return j

@@ -34,6 +34,17 @@ type Damage struct {
 	ManualRepair string
 }
 
+// DamagedNodes is how many nodes may have damaged files.
+func (d Damage) DamagedNodes() int { return max(1, d.Nodes) }
+
+// OnlyByName returns an error for a fault KIND=NAME that replaces a disk, unless the store survives it.
+func (d Damage) OnlyByName(fault string) error {
+	if name := strings.TrimPrefix(fault, "disk="); isRollbackOrWipe(name) && !slices.Contains(d.Survives, name) {
+		return errors.New("the target file does not claim that the store survives it")
+	}
+	return nil
+}
+
 type diskFaulter interface {
 	harness.DiskFaulter
 	harness.DamageLogger
@@ -112,9 +123,8 @@ func attachedDisks(
 
 // OnlyByName says why a kind, or a fault KIND=NAME, is injected only if it is named, or returns nil.
 func (d thirdPartyDisks) OnlyByName(kind string) error {
-	name := strings.TrimPrefix(kind, "disk=")
-	if isRollbackOrWipe(name) && !slices.Contains(d.cluster.opts.Damage.Survives, name) {
-		return errors.New("the target file does not claim that the store survives it")
+	if err := d.cluster.opts.Damage.OnlyByName(kind); err != nil {
+		return err
 	}
 	if d.attached && (harness.Fault{Kind: kind}).Does(harness.TracesCalls) {
 		return errors.New("it changes the code of running processes, so attached containers get " +
@@ -127,7 +137,7 @@ func (d thirdPartyDisks) OnlyByName(kind string) error {
 }
 
 // DamagedNodes is how many nodes may have damaged files.
-func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damage.Nodes) }
+func (d thirdPartyDisks) DamagedNodes() int { return d.cluster.opts.Damage.DamagedNodes() }
 
 func isRollbackOrWipe(name string) bool {
 	return name == harness.DiskRollback || name == harness.DiskWipe

@@ -146,7 +146,7 @@ func (a *app) replayFolder(ctx context.Context, r replay.Options) error {
 // runSeedTwiceAndCompare runs a seed twice, the second time with another GOMAXPROCS, and compares
 // the histories.
 func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, seed uint64, r replay.Options) error {
-	if err := s.Check(ctx, 0); err != nil {
+	if err := s.Prepare(ctx, 0); err != nil {
 		return err
 	}
 

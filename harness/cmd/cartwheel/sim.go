@@ -37,6 +37,9 @@ It takes the flags of "cartwheel test", except those about real nodes and third-
 
 Each seed also chooses settings of the store and, with --nemesis all, its kinds of faults.
 
+--target takes a target file that describes the reference store. The seeds then get the runner and
+the checkers of a third-party store, and with --nemesis all half of them are episodes.
+
 With --ties many messages arrive at the same instant, so that the store's code runs in parallel.
 This finds data races and missing locks. A seed then repeats only the load and the faults.
 
@@ -45,7 +48,8 @@ set. It is always unknown if no seed was valid. Some events must happen or a run
 example that a write was hinted. Here it is enough if each happens in one of the seeds.`,
 		Example: `  cartwheel sim --seeds 1000
   cartwheel sim --seeds 200 --workload register --nemesis pause --keep-going
-  cartwheel sim --mutant M48 --results results   # with a seeded bug, and a report of the failure`,
+  cartwheel sim --mutant M48 --results results   # with a seeded bug, and a report of the failure
+  cartwheel sim --target harness/lab/bench/reference.yaml --workload all --nemesis all`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := a.prepareSearch(c, &s); err != nil {

@@ -73,7 +73,7 @@ func (a *app) prepareSearch(c *cobra.Command, s *search.Search) error {
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.BackendGRPC, s.Ties || cluster == sim.BackendTies
 	s.WorkerFlags = simSettingsArgs(f)
 	s.Progressf, s.Print, s.ReportMetric = a.progressf, a.print, a.printMeasurement
-	return s.Check(c.Context(), s.First)
+	return s.Prepare(c.Context(), s.First)
 }
 
 // addSimSettingsFlags adds the flags that decide what a seed does. All commands that take a seed

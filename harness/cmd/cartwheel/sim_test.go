@@ -39,6 +39,38 @@ func TestSearchRunsItsSeedsAndPrintsASummary(t *testing.T) {
 	}
 }
 
+const referenceTargetFile = "../../lab/bench/reference.yaml"
+
+// This is a sample of the measurement of false alarms, of which the nightly job runs more seeds.
+func TestCheckersOfThirdPartyStoresPassTheReferenceStore(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	code, out, stderr := cartwheel(nil, "sim", "--target", referenceTargetFile,
+		"--workload", "all", "--nemesis", "all", "--seeds", "10", "--verbose")
+	if code != exitValid || !strings.Contains(out, "VALID: 10 seeds: 10 valid") {
+		t.Errorf("got exit code %d, want %d and 10 valid seeds:\n%s\n%s", code, exitValid, out, stderr)
+	}
+
+	for _, drawn := range []string{"--episode ", "--overlap ", "quorum=strict", "quorum=sloppy", "copies=hidden"} {
+		if !strings.Contains(stderr, drawn) {
+			t.Errorf("no seed has %q:\n%s", drawn, stderr)
+		}
+	}
+}
+
+func TestSimulationOfATargetFileRepeats(t *testing.T) {
+	results := t.TempDir()
+	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--target", referenceTargetFile, "--seed", "1",
+		"--nemesis", "kill,membership,disk=full", "--time", "10s", "--rate", "15", "--results", results)
+	if code != exitValid || !strings.Contains(out, "N = 3") {
+		t.Fatalf("got exit code %d, want %d and the claims of the file:\n%s\n%s", code, exitValid, out, stderr)
+	}
+
+	code, out, stderr = cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
+	if code != exitValid || !strings.Contains(out, "EQUAL: ") {
+		t.Errorf("got exit code %d, want %d and EQUAL:\n%s\n%s", code, exitValid, out, stderr)
+	}
+}
+
 // The search must detect the weak register's violation, and print a command that reproduces it.
 func TestSearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
@@ -74,6 +106,7 @@ func TestSearchUsageErrors(t *testing.T) {
 		{"--cluster", "sim-grpc", "--ties"},
 		{"--schedule", "nowhere.json"},
 		{"--mutant", "M999"},
+		{"--target", "etcd"},
 		{"extra"},
 	} {
 		if code, out, stderr := cartwheel(nil, append([]string{"sim"}, args...)...); code != exitUsage {
@@ -87,7 +120,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 	ofNodes := []string{
 		"availability", "durable-replicas", "allow-damage", "ssh", "ssh-config", "tombstones", "upgrade-from",
 		"compose", "service", "without", "data",
-		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
+		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises",
 		"quiescent", "ready", "replica-repair",
 		"crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
 		"fault-time", "gap-time", "writes", "keys", "value-size", "placement",

@@ -2,6 +2,7 @@
 # Usage: make nightly [SEED=n] [TIME=10m]
 # Runs the partition suite and a hunt of the reference store, in containers. It also runs one seventh
 # of the other suites, of the third-party stores, and of the tests that a commit does not get.
+# In simulation, it looks for false alarms of the checkers of third-party stores.
 # SEED is the number of the night, by default the days since 1970. TIME is the hunt's budget.
 # A failure skips no later step.
 . harness/dev/make/common.sh
@@ -23,6 +24,9 @@ for suite in ${suites[part]}; do
 	make suite NAME="$suite" "${variables[@]}" || status=1
 done
 make suite NAME=stores STORES="${stores[part]}" "${variables[@]}" || status=1
+
+bin/cartwheel sim --target harness/lab/bench/reference.yaml --workload all --nemesis all --seeds 300 \
+	--first "${night}000" --allow-unknown --results "$RESULTS" || status=1
 
 (use_image_flags && go build -o bin/tools/ ./harness/lab/bench/client)
 bin/cartwheel images --tag nightly

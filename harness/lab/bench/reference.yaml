@@ -1,16 +1,17 @@
-# The reference store as a third-party store. It needs its image and its client, as in search.sh:
+# The reference store as a third-party store. With --cluster sim it needs nothing else. In containers it
+# needs its image and its client, as in search.sh:
 #   CGO_ENABLED=0 go build -o bin/tools/ ./harness/lab/bench/client
 #   bin/cartwheel images --tag search [--mutant ID]
 name: cartwheel
 about: the reference store, through its public API alone
 promises: '{{if eq .Settings.quorum "strict"}}quorum+{{end}}siblings'
 availability: 'majority{{if eq .Settings.quorum "strict"}},away=1{{if ge .Zones 3}},away=zone{{end}}{{end}}'
-durable-replicas: true
+durable-replicas: '{{ne .Settings.copies "hidden"}}'
 replication:
-  n: 3
-  w: 2
-  sloppy: '{{eq .Settings.quorum "sloppy"}}'
-  converges: true
+  n: '{{if ne .Settings.copies "hidden"}}3{{end}}'
+  w: '{{if ne .Settings.copies "hidden"}}2{{end}}'
+  sloppy: '{{and (eq .Settings.quorum "sloppy") (ne .Settings.copies "hidden")}}'
+  converges: '{{ne .Settings.copies "hidden"}}'
   zones: '{{if .Zones}}3{{end}}' # with --zones, as many as there are
 listings:
   promises: '{{if eq .Settings.quorum "strict"}}quorum{{else}}eventual{{end}}'
@@ -48,7 +49,7 @@ hooks:
 membership:
   members: client members
   settled: client settled
-  join: [client, join, "{{.Node}}", "{{.First}}:7070", "{{.Zone}}"]
+  join: [client, join, "{{.First}}:7070", "{{.Zone}}"]
   leave: client leave
   remove: client remove {{.Node}}
 events:
@@ -59,7 +60,9 @@ events:
   tombstone collection: collected tombstones
 settings:
   quorum: [sloppy, strict]
+  copies: [with-owners, without-owners, hidden]
 meanings:
+  copies: whether the client has get-local and owners, only get-local, or neither
   quorum: whether fallback nodes count towards R and W
 vary:
   quorum: [sloppy, strict]

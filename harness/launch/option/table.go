@@ -101,7 +101,7 @@ var Table = []Option{
 			"store can be simulated",
 	},
 	{
-		Name: "target", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
+		Name: "target", Group: StoreGroup, In: Searches, CommandLineOnly: true,
 		Field: func(t *engine.Test) any { return &t.Target },
 		Usage: `the store to test: a name from "cartwheel targets", or a file that describes a ` +
 			"store; a version may follow, as in etcd:3.5 (default cartwheel.yaml, or else cartwheel)",

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"google.golang.org/grpc"
 
+	"cartwheel/harness"
 	"cartwheel/harness/reference/sim/disk"
 	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/store"
@@ -32,7 +33,9 @@ type Options struct {
 	Seed  uint64          // determines all random choices
 	Open  Open            // starts a node's process
 	Watch func(Open) Open // wraps Open, to observe the nodes; optional
-	Wire  wire.Options    // the network; its Seed is not used
+	// Extend wraps the cluster that [Run] gives to the runner; optional.
+	Extend func(*Cluster) harness.Cluster
+	Wire   wire.Options // the network; its Seed is not used
 	// GRPC runs real gRPC over simulated sockets, instead of intercepting calls. It is slower.
 	GRPC        bool
 	Secure      bool         // with GRPC: use TLS, with client -1 as the operator

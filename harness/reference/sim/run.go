@@ -41,7 +41,9 @@ func Run(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) 
 			return
 		}
 
-		o.Cluster = cluster
+		if o.Cluster = cluster; cluster.opts.Extend != nil {
+			o.Cluster = cluster.opts.Extend(cluster)
+		}
 		if o.Dir != "" { // a run that is saved gets a trace for its report
 			cluster.Record()
 		}

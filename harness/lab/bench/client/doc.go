@@ -3,5 +3,5 @@
 // and without the audits that only the reference store has.
 //
 // With arguments it runs in a node's container, which has no shell, as the commands of
-// reference.yaml.
+// reference.yaml. Package public has the code that it shares with a simulation of that file.
 package main

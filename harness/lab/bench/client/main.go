@@ -9,15 +9,15 @@ import (
 	"os"
 	"time"
 
-	"cartwheel/store"
-	"cartwheel/store/client"
+	"cartwheel/harness"
+	"cartwheel/harness/reference/public"
+	"cartwheel/store/rpc"
 )
 
-type operation struct {
-	F, Key, Value string
-	Context       []byte
-	TTL, Limit    int
-	After         store.Key
+type request struct {
+	F, Key, Value, After string
+	Context              []byte
+	TTL, Limit           int
 }
 
 type sibling struct {
@@ -26,19 +26,18 @@ type sibling struct {
 }
 
 type response struct {
-	Kind     string         `json:"kind"`
-	Error    string         `json:"error,omitempty"`
-	Siblings []sibling      `json:"siblings,omitempty"`
-	Token    []byte         `json:"token,omitempty"`
-	Keys     []store.Key    `json:"keys,omitempty"`
-	Next     store.Key      `json:"next,omitempty"`
-	Owners   []store.NodeID `json:"owners,omitempty"`
+	*harness.Listing
+	Kind     harness.Kind     `json:"kind"`
+	Error    string           `json:"error,omitempty"`
+	Siblings []sibling        `json:"siblings,omitempty"`
+	Token    []byte           `json:"token,omitempty"`
+	Owners   []harness.NodeID `json:"owners,omitempty"`
 }
 
 func main() {
 	var err error
 	if len(os.Args) > 1 {
-		err = runNodeCommand(os.Args[1], os.Args[2:])
+		err = runNodeCommand(os.Args[1:])
 	} else {
 		err = serve(json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout))
 	}
@@ -51,86 +50,52 @@ func main() {
 func serve(in *json.Decoder, out *json.Encoder) error {
 	var hello struct {
 		Address  string
-		Settings struct{ Quorum string }
+		Settings map[string]string
 	}
 	if err := in.Decode(&hello); err != nil {
 		return err
 	}
 
-	c, err := client.Dial(client.Options{Addresses: []string{hello.Address}})
+	conn, err := rpc.Dial(hello.Address)
 	if err != nil {
 		return err
 	}
 
-	admin, err := client.DialAdmin(hello.Address, client.Options{})
-	if err != nil {
-		return errors.Join(err, c.Close())
-	}
-
-	n := nodeClient{c, admin, store.Sloppy}
-	if hello.Settings.Quorum == "strict" {
-		n.mode = store.Strict
-	}
-
-	err = out.Encode(map[string]any{
-		"protocol": 1, "contexts": true, "collects": true,
-		"can": []string{"get", "put", "delete", "get-local", "owners", "scan", "put-ttl"},
-	})
+	c := public.NewClient(conn, hello.Settings, nil)
+	err = out.Encode(struct {
+		harness.Abilities
+		Protocol int `json:"protocol"`
+	}{public.Abilities(hello.Settings), 1})
 
 	for err == nil {
-		var op operation
-		if err = in.Decode(&op); err == nil {
-			err = out.Encode(n.execute(context.Background(), op))
+		var r request
+		if err = in.Decode(&r); err == nil {
+			err = out.Encode(responseOf(c.Do(context.Background(), r.asOp())))
 		}
 	}
-	return errors.Join(err, c.Close(), admin.Close())
+	return errors.Join(err, c.Close(), conn.Close())
 }
 
-// A nodeClient holds the connections to one node.
-type nodeClient struct {
-	keys  *client.Client
-	admin *client.Admin
-	mode  store.Mode
-}
-
-func (n nodeClient) execute(ctx context.Context, op operation) response {
-	r := response{Kind: "ok"}
-	write := store.WriteOptions{Mode: n.mode, TTL: time.Duration(op.TTL) * time.Second}
-	var own client.Copy
-	var res store.ReadResult
-	var err error
-	switch key := store.Key(op.Key); op.F {
-	case "get":
-		res, err = n.keys.Get(ctx, key, store.ReadOptions{Mode: n.mode})
-	case "put", "put-ttl":
-		_, err = n.keys.Put(ctx, key, []byte(op.Value), op.Context, write)
-	case "delete":
-		_, err = n.keys.Delete(ctx, key, op.Context, write)
-	case "get-local":
-		own, err = n.admin.ReadReplica(ctx, key)
-		res.Siblings = own.Siblings
-	case "owners":
-		own, err = n.admin.ReadReplica(ctx, key)
-		r.Owners = own.Owners
-	case "scan":
-		var page store.KeyPage
-		page, err = n.keys.List(ctx, key, op.After, op.Limit)
-		r.Keys, r.Next = page.Keys, page.Next
-	default:
-		return response{Kind: "fail", Error: "this client does no " + op.F}
+func (r request) asOp() harness.Op {
+	return harness.Op{
+		F: r.F, Key: r.Key, Value: r.Value, Context: r.Context, TTL: time.Duration(r.TTL) * time.Second,
+		Page: &harness.Page{Prefix: r.Key, Limit: r.Limit, After: r.After},
 	}
-	if err != nil && client.Definite(err) {
-		return response{Kind: "fail", Error: err.Error()}
+}
+
+func responseOf(read harness.Reading, err error) response {
+	if err != nil && harness.Definite(err) {
+		return response{Kind: harness.Fail, Error: err.Error()}
 	} else if err != nil {
-		return response{Kind: "info", Error: err.Error()}
+		return response{Kind: harness.Info, Error: err.Error()}
 	}
 
-	r.Token = res.Context
-	for _, s := range res.Siblings {
-		if value := string(s.Value); s.Tombstone {
+	r := response{Kind: harness.OK, Listing: read.Listing, Token: read.Token, Owners: read.Owners}
+	for _, s := range read.Siblings {
+		if s.Tombstone {
 			r.Siblings = append(r.Siblings, sibling{Tombstone: true})
 		} else {
-			r.Siblings = append(r.Siblings, sibling{Value: &value})
+			r.Siblings = append(r.Siblings, sibling{Value: &s.Value})
 		}
 	}
 	return r
