@@ -48,35 +48,86 @@ func (r *loadPhase) runRedundancyCheck(ctx context.Context) {
 // takeNodesAway injects the faults of the schedule in turn. It stops once they can show nothing
 // more.
 func (c *redundancyCheck) takeNodesAway(ctx context.Context) {
-	limits, nodes := c.opts.Workload.Terms.TimeLimits, c.initialClientNodes()
-	servesWithAllNodes := func() bool { return c.sendBatch(ctx, nodes, redundancy.FailoverTime(limits, true)) }
+	servesWithAllNodes := func() bool { return c.sendBatch(ctx, c.initialClientNodes(), c.failoverTime(true)) }
 	if !servesWithAllNodes() { // the final phase finds out why
 		return
 	}
 	defer servesWithAllNodes()
 
-	mustServe, hasFailed := c.opts.Workload.Terms.ToleratesOneAway, false
-	for _, f := range c.recording.Plan.Schedule {
-		switch {
-		case c.hasLoadEnded(ctx):
+	shouldServe, hasFailed := c.opts.Workload.Terms.ToleratesOneAway, false
+	for _, tries := range groupTries(c.recording.Plan.Schedule) {
+		switch f := tries[0]; {
+		case c.hasLoadEnded(ctx), hasFailed && !(shouldServe && f.Does(harness.FreezesNodes)):
 			return
-		case f.Does(harness.FreezesNodes):
-			// After a failure, the other absences only show which node is to blame.
-			limit := redundancy.FailoverTime(limits, mustServe && !hasFailed)
-			others := slices.DeleteFunc(slices.Clone(nodes), f.Affects)
-			c.underFault(ctx, f, func() { hasFailed = !c.sendBatch(ctx, others, limit) || hasFailed })
-			if hasFailed && !mustServe {
-				return
-			}
-		case hasFailed:
-			return
-		default:
+		case !f.Does(harness.FreezesNodes):
 			c.underFault(ctx, f, func() {})
-			if mustServe = true; !servesWithAllNodes() {
+			if shouldServe = true; !servesWithAllNodes() {
 				return
 			}
+		case shouldServe && !hasFailed:
+			hasFailed = !c.servesInSomeTry(ctx, tries)
+		default: // after a failure, the other absences only show which node is to blame
+			hasFailed = !c.servesDuring(ctx, f, c.failoverTime(false)) || hasFailed
 		}
 	}
+}
+
+// groupTries puts consecutive pauses of the same node together.
+func groupTries(faults []harness.Fault) (groups [][]harness.Fault) {
+	for i, f := range faults {
+		if i > 0 && f.Kind == faults[i-1].Kind && slices.Equal(f.Nodes, faults[i-1].Nodes) {
+			groups[len(groups)-1] = append(groups[len(groups)-1], f)
+		} else {
+			groups = append(groups, []harness.Fault{f})
+		}
+	}
+	return groups
+}
+
+func (c *redundancyCheck) failoverTime(isLastTry bool) time.Duration {
+	return redundancy.FailoverTime(c.opts.Workload.Terms.TimeLimits, isLastTry)
+}
+
+// servesInSomeTry lets the store recover after a failed try. A replica may still be catching up on an
+// earlier fault, and may need the paused node for that.
+func (c *redundancyCheck) servesInSomeTry(ctx context.Context, tries []harness.Fault) bool {
+	for _, f := range tries[:len(tries)-1] {
+		if c.servesDuring(ctx, f, c.failoverTime(false)) {
+			return true
+		}
+		if c.awaitRecovery(ctx); c.hasLoadEnded(ctx) {
+			return false
+		}
+	}
+	return c.servesDuring(ctx, tries[len(tries)-1], c.failoverTime(true))
+}
+
+// awaitRecovery waits until the store says that it is quiescent, or else for its time to settle.
+func (c *redundancyCheck) awaitRecovery(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.SettleLimit)
+	defer cancel()
+
+	store, canAsk := c.opts.Target.(harness.Quiescer)
+	for ctxtime.Sleep(ctx, redundancyRetryPauseMax) && !c.hasLoadEnded(ctx) {
+		if !canAsk {
+			continue
+		}
+		if work, err := store.PendingWork(ctx, c.opts.Cluster, nil); err == nil && work == "" {
+			return
+		}
+	}
+}
+
+// servesDuring reports whether the other nodes serve during a pause: at its beginning, and again once
+// they can have detected it. Some stores refuse writes only when they know of too few replicas.
+func (c *redundancyCheck) servesDuring(ctx context.Context, pause harness.Fault, limit time.Duration) (serves bool) {
+	others := slices.DeleteFunc(slices.Clone(c.initialClientNodes()), pause.Affects)
+	c.underFault(ctx, pause, func() {
+		detected := c.now() + c.detectionTime()
+		serves = c.sendBatch(ctx, others, limit) && c.sleepUntil(ctx, detected, c.faultsOver) &&
+			c.sendBatch(ctx, others, limit)
+	})
+	return serves
 }
 
 func (c *redundancyCheck) underFault(ctx context.Context, f harness.Fault, do func()) {

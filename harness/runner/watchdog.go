@@ -148,8 +148,8 @@ func (r watchdog) maxOperationGap() time.Duration {
 	if r.opts.Script != nil { // it may sleep
 		return r.opts.Time
 	}
-	if r.opts.Episode != nil { // it waits until the store has detected a fault, or collected tombstones
-		return 2*r.opts.Workload.Terms.TimeLimits.Notice + nemesis.TombstoneLifetimeMax
+	if r.opts.Episode != nil { // it waits until the store has detected a fault, collected tombstones, or settled
+		return 2*r.opts.Workload.Terms.TimeLimits.Notice + max(nemesis.TombstoneLifetimeMax, r.opts.SettleLimit)
 	}
 	if r.opts.Rate == 0 {
 		return 0

@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/crash"
-	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/batch"
@@ -84,7 +83,7 @@ func Assess(
 	a.assessCoverage(w.Events, h)
 	if scripted {
 		a.listMissingEventsAsUnexercised()
-	} else if isWholeRun && !redundancy.IsEpisode(p.Episode) { // its faults end as soon as the store serves
+	} else if isWholeRun {
 		a.validRemarks = shortFaultRemarks(a.Result)
 	}
 	preliminary := a.Decide()

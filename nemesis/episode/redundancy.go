@@ -31,11 +31,12 @@ const redundancyCheckLength = time.Minute
 func (e Episode) ChecksRedundancy() bool { return redundancy.IsEpisode(e.Name) }
 
 // redundancySchedule looks at the nodes before it restarts them, because a restart may revive a
-// replica.
+// replica. Each pause has a second try, which the runner needs only if the first one fails.
 func (e Episode) redundancySchedule(nodes []harness.NodeID, layout harness.Layout) []harness.Fault {
 	var faults []harness.Fault
 	for _, n := range redundancy.NodesToTakeAway(nodes, layout) {
-		faults = append(faults, harness.Fault{Kind: nemesis.PauseKind, Name: "one", Nodes: []harness.NodeID{n}})
+		pause := harness.Fault{Kind: nemesis.PauseKind, Name: "one", Nodes: []harness.NodeID{n}}
+		faults = append(faults, pause, pause)
 	}
 	if e.Name == Redundancy {
 		faults = slices.Concat(faults, []harness.Fault{{Kind: nemesis.KillKind, Name: "all", Nodes: nodes}}, faults)

@@ -35,7 +35,18 @@ const (
 	hidesKeysOnOneNode elasticDefect = "reads through n4 find nothing"
 	cachesOneKey       elasticDefect = "n4 answers for one overwritten key from a stale cache"
 	dropsCopyLate      elasticDefect = "n2 drops a copy long after the last write"
+	refusesOnDetection elasticDefect = "requests need all replicas once a pause has been detected"
 )
+
+// These are habits of correct stores.
+const (
+	catchesUp       elasticDefect = "after a restart, the replica of n3 catches up before it counts"
+	promotesLate    elasticDefect = "n3 has just been added again, and is still a learner"
+	putsOffFailover elasticDefect = "the store fails over from n1 only once in three minutes"
+)
+
+// catchUpTime is how long a learner needs all of its peers, without a break.
+const catchUpTime = 5 * time.Second
 
 // streamTime is how long data moves in a change of members.
 const streamTime = 2 * time.Second
@@ -55,6 +66,12 @@ type elasticStore struct {
 	isMoving bool
 	// When the last change began and ended.
 	began, ended time.Time
+
+	learner      harness.NodeID // whose replica does not count yet
+	wholeSince   time.Time      // when a node last came back
+	pausedAt     time.Time
+	lastFailover time.Time // from n1
+	isLeaderless bool
 
 	lastWrite         time.Time
 	awaySince         time.Time                 // when a node was first missed; zero while all are there
@@ -82,6 +99,9 @@ func newElasticStore(nodes int, defect elasticDefect) *elasticStore {
 	s := &elasticStore{Cluster: fake.New(nodes), defect: defect, nodes: map[harness.NodeID]*elasticNode{}}
 	s.members, s.cache = s.Nodes(), map[string]elasticVersion{}
 	s.node("n3").isDead = defect == deadUntilRestart
+	if s.wholeSince = time.Now(); defect == promotesLate {
+		s.learner = "n3"
+	}
 	return s
 }
 
@@ -115,7 +135,7 @@ func (s *elasticStore) ownersOf(key string) []harness.NodeID {
 }
 
 func (s *elasticStore) reaches(from, to harness.NodeID) bool {
-	return s.Send(from, to) && s.Send(to, from) && !s.node(to).isDead
+	return s.Send(from, to) && s.Send(to, from) && !s.node(to).isDead && to != s.learner
 }
 
 // canWrite counts a write to a node's disk, and reports whether it succeeds.
@@ -146,6 +166,43 @@ func (s *elasticStore) Kill(ctx context.Context, n harness.NodeID) error {
 		}
 	})
 	return s.Cluster.Kill(ctx, n)
+}
+
+func (s *elasticStore) Restart(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() {
+		if s.wholeSince = time.Now(); s.defect == catchesUp && n == "n3" {
+			s.learner = n
+		}
+	})
+	return s.Cluster.Restart(ctx, n)
+}
+
+func (s *elasticStore) Pause(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() {
+		s.promoteLearner()
+		if s.pausedAt = time.Now(); n != "n1" {
+			return
+		}
+		if s.isLeaderless = time.Since(s.lastFailover) < 3*time.Minute; !s.isLeaderless {
+			s.lastFailover = time.Now()
+		}
+	})
+	return s.Cluster.Pause(ctx, n)
+}
+
+func (s *elasticStore) Resume(ctx context.Context, n harness.NodeID) error {
+	s.withLock(func() { s.wholeSince, s.isLeaderless = time.Now(), false })
+	return s.Cluster.Resume(ctx, n)
+}
+
+func (s *elasticStore) isWhole() bool {
+	return !slices.ContainsFunc(s.members, func(n harness.NodeID) bool { return !s.Send(n, n) })
+}
+
+func (s *elasticStore) promoteLearner() {
+	if s.isWhole() && time.Since(s.wholeSince) >= catchUpTime {
+		s.learner = ""
+	}
 }
 
 // Terminate saves what the node has in memory, if its disk works.
@@ -189,8 +246,8 @@ func (s *elasticStore) do(n harness.NodeID, op harness.Op) (reading harness.Read
 	if !s.Send(n, n) || s.node(n).refusesClients {
 		return reading, harness.NotDone(errors.New("connection refused"))
 	}
+	s.promoteLearner()
 	s.deliverHints()
-
 	s.dropCopyIfDue()
 
 	owners, quorum := s.ownersOf(op.Key), s.quorum()
@@ -223,8 +280,16 @@ func (s *elasticStore) quorum() int {
 	switch s.defect {
 	case needsEveryReplica, awaitsEveryReplica:
 		return replicaCount
+	case refusesOnDetection:
+		if !s.isWhole() && time.Since(s.pausedAt) >= 2*time.Second {
+			return replicaCount
+		}
+	case putsOffFailover:
+		if s.isLeaderless {
+			return replicaCount
+		}
 	case failsOverSlowly:
-		if !slices.ContainsFunc(s.members, func(n harness.NodeID) bool { return !s.Send(n, n) }) {
+		if s.isWhole() {
 			s.awaySince = time.Time{}
 		} else if s.awaySince.IsZero() {
 			s.awaySince = time.Now()
@@ -323,9 +388,14 @@ func (s *elasticStore) Exec(
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.promoteLearner()
 	s.deliverHints()
 
 	switch words[0] {
+	case "idle":
+		if s.learner != "" {
+			status = 1
+		}
 	case "members":
 		output = fmt.Sprint(s.members)
 	case "settled":

@@ -161,7 +161,11 @@ func TestNoStepOfARunRepairsADefectBeforeItIsSeen(t *testing.T) {
 			elasticTest{Test: inEpisode("redundancy"), lines: []string{"availability: away=1"}},
 			"lost-redundancy",
 		},
-		{"a working quorum", diesAtRestart, elasticTest{Test: inEpisode("redundancy")}, "lost-redundancy"},
+		{
+			"a working quorum", diesAtRestart,
+			elasticTest{Test: inEpisode("redundancy"), lines: []string{"availability: away=1"}},
+			"lost-redundancy",
+		},
 	} {
 		t.Run(tt.step, func(t *testing.T) {
 			t.Parallel()
@@ -265,7 +269,8 @@ func TestNewNodeMustServeAgainAfterARestart(t *testing.T) {
 	}
 }
 
-func TestRedundancyIsRequiredOnlyIfClaimedOrSeen(t *testing.T) {
+func TestRedundancyIsRequiredOnlyIfClaimed(t *testing.T) {
+	const claim, idle = "availability: majority", "\nquiescent: idle"
 	for _, tt := range []struct {
 		defect elasticDefect
 		line   string
@@ -273,7 +278,15 @@ func TestRedundancyIsRequiredOnlyIfClaimedOrSeen(t *testing.T) {
 		reason string
 	}{
 		{needsEveryReplica, "", harness.Unknown, "does not claim to serve then"},
-		{needsEveryReplica, "availability: majority", harness.Invalid, "while n1 was paused"},
+		{needsEveryReplica, claim, harness.Invalid, "while n1 was paused"},
+		{diesAtRestart, claim, harness.Invalid, "the suspect is the replica of n3"},
+		{diesAtRestart, "", harness.Unknown, `state "availability: away=1"`},
+		{refusesOnDetection, claim + "\nnotice: 2s", harness.Invalid, "while n1 was paused"},
+		{catchesUp, "", harness.Valid, "held: "},
+		{catchesUp, claim + idle, harness.Valid, "held: "},
+		{promotesLate, claim, harness.Valid, "held: "},
+		{promotesLate, claim + idle, harness.Valid, "held: "},
+		{putsOffFailover, "", harness.Unknown, `"availability: none"`},
 		{deadUntilRestart, "", harness.Unknown, "does not claim to serve then"},
 		{"", durableCopies, harness.Valid, ""},
 	} {

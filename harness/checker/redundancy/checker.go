@@ -39,7 +39,8 @@ type absence struct {
 	timeline.Window
 	restart  string                // the ID of the restart before it, if any
 	keys     int                   // for which requests were sent
-	unserved map[string]calls.Call // by key: the last request, if none has succeeded
+	unserved map[string]calls.Call // by key: the last request, if that has failed
+	lastSent time.Duration         // when the last request began
 }
 
 func (a absence) node() harness.NodeID { return a.Fault.Nodes[0] }
@@ -63,51 +64,87 @@ func absencesOf(h []harness.Op) (all []absence) {
 			continue
 		}
 
-		a, served := absence{Window: w, restart: restart, unserved: map[string]calls.Call{}}, map[string]bool{}
+		a, last := absence{Window: w, restart: restart}, map[string]calls.Call{}
 		for _, c := range requests {
-			switch {
-			case c.Inv.Time < w.From || c.Inv.Time > w.Healing || served[c.Inv.Key] || c.Done.GivenUp:
-			case c.Done.Kind == harness.OK:
-				served[c.Inv.Key] = true
-				delete(a.unserved, c.Inv.Key)
-			default:
-				a.unserved[c.Inv.Key] = c
+			if w.From <= c.Inv.Time && c.Inv.Time <= w.Healing && !c.Done.GivenUp {
+				last[c.Inv.Key], a.lastSent = c, max(a.lastSent, c.Inv.Time)
 			}
 		}
-		if a.keys = len(served) + len(a.unserved); a.keys > 0 {
-			all = append(all, a)
+		if a.keys = len(last); a.keys == 0 {
+			continue
 		}
+
+		maps.DeleteFunc(last, func(_ string, c calls.Call) bool { return c.Done.Kind == harness.OK })
+		a.unserved = last
+		if n := len(all); n > 0 && all[n-1].node() == a.node() && all[n-1].restart == restart {
+			all = all[:n-1] // only the last try counts
+		}
+		all = append(all, a)
 	}
 	return all
 }
+
+const howToClaim = `if it should, state "availability: away=1", and otherwise "availability: none"`
 
 func (c checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	all := absencesOf(h)
 	found := finding.Collect(finding.Terms{}, Lost).WithCases(len(all))
 	checked := fmt.Sprintf("that the other nodes served in %s of a node", story.Count(len(all), "absence", "absences"))
+	unchecked := func(why string) harness.Finding {
+		return withClaim(found.WithCases(0).Finding("nothing: "+why, nil, nil), why)
+	}
 
 	i := slices.IndexFunc(all, absence.hasFailed)
-	if i < 0 {
+	wasUndetected := func(a absence) bool { return a.lastSent < a.From+c.terms.TimeLimits.Notice }
+	switch {
+	case i < 0 && slices.ContainsFunc(all, wasUndetected):
+		return unchecked("a pause ended before the other nodes had to detect it")
+	case i < 0:
 		return withClaim(found.Finding(checked, nil, nil), "no node was taken away")
 	}
 
 	first := all[i]
-	wasSpared := func(a absence) bool { return a.restart == "" && a.node() == first.node() }
+	failure := first.describeFailure() + describeSuspects(first, all)
 	switch {
-	case !c.terms.ToleratesOneAway && !slices.ContainsFunc(all[:i], wasSpared):
-		why := first.describeFailure() + ", and the store does not claim to serve then"
-		return withClaim(found.WithCases(0).Finding("nothing: "+why, nil, nil), why)
+	case !c.terms.ToleratesOneAway:
+		return unchecked(failure + ", and the store does not claim to serve then: " + howToClaim)
 	case first.length() < FailoverTime(c.terms.TimeLimits, true):
-		return finding.Unknown("%s, but the run did not wait any longer", first.describeFailure())
+		return finding.Unknown("%s, but the run did not wait any longer", failure)
 	case len(first.unserved) == first.keys && uptime.WasOverloadedBetween(h, first.From, first.LastConfirmedActive):
-		unknown := finding.Unknown("%s, but the machine was overloaded", first.describeFailure())
-		return doubt.IfUnknown(unknown, doubt.Overloaded)
+		return doubt.IfUnknown(finding.Unknown("%s, but the machine was overloaded", failure), doubt.Overloaded)
 	}
 
-	found.Add(Lost, 0, func() harness.Anomaly { return c.explain(first, all) })
+	found.Add(Lost, 0, func() harness.Anomaly { return explain(first, all) })
 	f := found.Finding(checked, nil, nil)
-	f.Summary = first.describeFailure()
+	f.Summary = failure
 	return f
+}
+
+// neededAndSpared returns the nodes without which requests have failed, and the other ones. It takes the
+// absences on the same side of the restart as the first failure.
+func neededAndSpared(first absence, all []absence) (needed, spared []harness.NodeID) {
+	for _, other := range all {
+		switch {
+		case other.restart != first.restart:
+		case other.hasFailed():
+			needed = append(needed, other.node())
+		default:
+			spared = append(spared, other.node())
+		}
+	}
+	return needed, spared
+}
+
+// describeSuspects names the nodes whose absence has changed nothing, as that of a dead replica does.
+func describeSuspects(first absence, all []absence) string {
+	switch _, spared := neededAndSpared(first, all); len(spared) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf(" (the suspect is the replica of %s, the only node that could be spared)", spared[0])
+	default:
+		return fmt.Sprintf(" (the suspects are the replicas of %s, which could be spared)", story.Nodes(spared))
+	}
 }
 
 // withClaim gives a valid finding its claim. Without cases, that keeps the run from being valid.
@@ -120,7 +157,7 @@ func withClaim(f harness.Finding, whyUnchecked string) harness.Finding {
 	return f
 }
 
-func (c checker) explain(first absence, all []absence) harness.Anomaly {
+func explain(first absence, all []absence) harness.Anomaly {
 	key := slices.Min(slices.Collect(maps.Keys(first.unserved)))
 	last := first.unserved[key]
 	a := harness.Anomaly{
@@ -128,17 +165,7 @@ func (c checker) explain(first absence, all []absence) harness.Anomaly {
 		Story: []string{"At " + story.Time(first.From) + ", " + first.describeFailure() + "."},
 	}
 
-	var needed, spared []harness.NodeID
-	for _, other := range all {
-		switch {
-		case other.restart != first.restart:
-		case other.hasFailed():
-			needed = append(needed, other.node())
-		default:
-			spared = append(spared, other.node())
-		}
-	}
-	if len(spared) > 0 {
+	if needed, spared := neededAndSpared(first, all); len(spared) > 0 {
 		a.Story = append(a.Story, fmt.Sprintf("Requests failed without any one of %s, and all succeeded without %s.",
 			story.Nodes(needed), story.Nodes(spared)), "If a node's replica is dead, its absence changes nothing.")
 	}

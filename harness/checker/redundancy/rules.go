@@ -31,11 +31,10 @@ func IsClaimed(availability string, nodes []harness.NodeID, layout harness.Layou
 	})
 }
 
-// FailoverTime returns how long a store gets to serve without a node. If it must serve, it also
-// gets its time to settle: a store that was just quick enough once must not be accused for being
-// slower later.
-func FailoverTime(limits harness.TimeLimits, mustServe bool) time.Duration {
-	if !mustServe {
+// FailoverTime returns how long a store gets to serve without a node. In the last try, which alone can
+// accuse it, it also gets its time to settle.
+func FailoverTime(limits harness.TimeLimits, isLastTry bool) time.Duration {
+	if !isLastTry {
 		return uptime.AllowedRecoveryTime(limits)
 	}
 	return uptime.AllowedRecoveryTime(limits) + cmp.Or(limits.Settle, harness.DefaultSettle)

@@ -44,7 +44,7 @@ func (p *planner) possibleEpisodes() []episode.Episode {
 }
 
 func (p *planner) selectPossibleEpisodes() []episode.Episode {
-	user, offered := p.userChoices, expandFaultChoices(p.offer.Faults)
+	user := p.userChoices
 	if user.Time > 0 || len(user.FlagsThatExcludeEpisodes()) > 0 || p.episodeWorkload() == "" {
 		return nil
 	}
@@ -54,21 +54,10 @@ func (p *planner) selectPossibleEpisodes() []episode.Episode {
 		candidates = []episode.Episode{named}
 	}
 
-	isOffered := map[string]bool{} // by list of faults, which many episodes share
 	return filter(candidates, func(e episode.Episode) bool {
-		if p.offer.Diskless && e.KillsDifferentNodes() { // it may destroy all copies of a key
-			return false
-		}
-		if _, isKnown := isOffered[e.Nemesis()]; !isKnown {
-			isOffered[e.Nemesis()] = hasAllFaults(offered, e.Nemesis())
-		}
-		return isOffered[e.Nemesis()]
+		mayDestroyAllCopies := p.offer.Diskless && e.KillsDifferentNodes()
+		return !mayDestroyAllCopies && p.offer.HasFaults(e.Nemesis())
 	})
-}
-
-// hasAllFaults reports whether some faults include all of a list such as "kill=one+all,pause=one".
-func hasAllFaults(faults []namedFault, list string) bool {
-	return !slices.ContainsFunc(parseFaultList(list), func(f namedFault) bool { return !slices.Contains(faults, f) })
 }
 
 // checkEpisodeChoice returns an error if the user has asked for episodes, and the hunt has none.

@@ -58,8 +58,8 @@ type Hunt struct {
 	closingClusters   int // see [Hunt.giveUpIdleClusters]
 	crashPoints       *crashpoint.Queue
 	running           []*attempt
-	checking          []*attempt // of redundancy; each runs in the place of a running attempt, or after all
-	tolerances        map[clusterShape]tolerance
+	checking          []*attempt     // of redundancy; each runs in the place of a running attempt, or after all
+	cannotSpareNode   bool           // a check has shown that, and the store does not claim otherwise
 	workers           sync.WaitGroup // of those runs
 	loopCalls         chan func()    // see [Hunt.callInLoop]
 	began             time.Time      // as if the hunt had never been interrupted

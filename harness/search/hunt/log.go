@@ -69,7 +69,6 @@ func (h *Hunt) openLog(lock *result.Lock, saved result.Part, earlier persistentS
 	}
 
 	h.clusters = clusterPool{offer: h.offer, limit: newClusterLimit(h.Workers)}
-	h.tolerances = map[clusterShape]tolerance{}
 	h.crashPoints = new(crashpoint.Queue)
 	h.crashPoints.AddEarlier(p.earlier.Together)
 	h.crashPoints.AddEarlier(h.log.Part.Tally.Points.Together)

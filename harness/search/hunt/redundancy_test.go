@@ -3,8 +3,6 @@ package hunt
 import (
 	"testing"
 
-	"cartwheel/harness"
-	"cartwheel/harness/checker/redundancy"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/nemesis/episode"
@@ -31,24 +29,6 @@ func TestCheckOfRedundancyUsesOnlyWhatTheStoreAllows(t *testing.T) {
 
 		if e, ok := p.redundancyEpisode(); ok != (tt.want != "") || ok && e.Name != tt.want {
 			t.Errorf("%s: got %q, %t; want %q", name, e.Name, ok, tt.want)
-		}
-	}
-}
-
-func TestOnlyACompleteControlRunShowsThatANodeCanBeSpared(t *testing.T) {
-	for _, tt := range []struct {
-		run     harness.Verdict
-		finding harness.Finding
-		want    tolerance
-	}{
-		{harness.Valid, harness.Finding{Checker: redundancy.Name, Verdict: harness.Valid}, toleranceSeen},
-		{harness.Unknown, harness.Finding{Checker: redundancy.Name, Verdict: harness.Valid}, toleranceUnknown},
-		{harness.Unknown, harness.Finding{Checker: redundancy.Name, Unchecked: true}, toleranceLacking},
-		{harness.Valid, harness.Finding{Checker: "liveness", Verdict: harness.Valid}, toleranceUnknown},
-	} {
-		control := harness.Result{Verdict: tt.run, Findings: []harness.Finding{tt.finding}}
-		if got := toleranceShownBy(control); got != tt.want {
-			t.Errorf("%s run with %+v: got %d, want %d", tt.run, tt.finding, got, tt.want)
 		}
 	}
 }

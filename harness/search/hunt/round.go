@@ -26,13 +26,12 @@ const (
 	forSweep      roundPurpose = "sweep"
 	forEpisode    roundPurpose = "episode"
 
-	forControl           roundPurpose = "control run without faults"
-	forStuckChange       roundPurpose = "the same membership change without data or other faults"
-	forRedundancy        roundPurpose = "check of redundancy" // see redundancy.go
-	forRedundancyControl roundPurpose = "first check of redundancy"
-	forTrialStart        roundPurpose = "trial start"
-	forComparison        roundPurpose = "replay"
-	forShrinking         roundPurpose = "shrinking"
+	forControl     roundPurpose = "control run without faults"
+	forStuckChange roundPurpose = "the same membership change without data or other faults"
+	forRedundancy  roundPurpose = "check of redundancy" // see redundancy.go
+	forTrialStart  roundPurpose = "trial start"
+	forComparison  roundPurpose = "replay"
+	forShrinking   roundPurpose = "shrinking"
 )
 
 // A round is one test of a hunt, with the reason for running it.
@@ -112,9 +111,7 @@ func (r round) isPartOfSearch() bool {
 	return r.countsAsSeedRun() || r.isControl() || r.isRedundancyCheck()
 }
 
-func (r round) isRedundancyCheck() bool {
-	return r.Purpose == forRedundancy || r.Purpose == forRedundancyControl
-}
+func (r round) isRedundancyCheck() bool { return r.Purpose == forRedundancy }
 
 func (r round) isControl() bool { return r.Purpose == forControl }
 

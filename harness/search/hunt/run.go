@@ -136,10 +136,9 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 	a.control = control
 	h.workers.Go(func() {
 		defer a.stop()
-		if err := errors.Join(h.giveUpClusters(ctx, surplus...), h.controlRedundancy(ctx, a, c)); err != nil {
+		if err := h.giveUpClusters(ctx, surplus...); err != nil {
 			a.Result, a.err = engine.NotStartedResult(err)
 		} else {
-			h.callInLoop(func() { a.notePastOf(c) }) // again, after a check of redundancy
 			h.runAttempt(running, a, c)
 		}
 		for _, earlier := range controls {
