@@ -104,7 +104,7 @@ func (c checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	}
 
 	first := all[i]
-	failure := first.describeFailure() + describeSuspects(first, all)
+	failure := first.describeFailure()
 	switch {
 	case !c.terms.ToleratesOneAway:
 		return unchecked(failure + ", and the store does not claim to serve then: " + howToClaim)
@@ -116,7 +116,7 @@ func (c checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 
 	found.Add(Lost, 0, func() harness.Anomaly { return explain(first, all) })
 	f := found.Finding(checked, nil, nil)
-	f.Summary = failure
+	f.Summary = failure + describeSuspects(first, all)
 	return f
 }
 
@@ -141,9 +141,9 @@ func describeSuspects(first absence, all []absence) string {
 	case 0:
 		return ""
 	case 1:
-		return fmt.Sprintf(" (the suspect is the replica of %s, the only node that could be spared)", spared[0])
+		return fmt.Sprintf("; the suspect is the replica of %s, the only node that could be spared", spared[0])
 	default:
-		return fmt.Sprintf(" (the suspects are the replicas of %s, which could be spared)", story.Nodes(spared))
+		return fmt.Sprintf("; the suspects are the replicas of %s, which could be spared", story.Nodes(spared))
 	}
 }
 
