@@ -127,7 +127,8 @@ func validRunReasons(res harness.Result) []string {
 		f := byChecker[c.Checker]
 		// Properties is empty for guarantees that need no claim, such as not crashing.
 		names := f.Properties
-		if f.Claims != nil {
+		isOfTargetFile := c.Checker == "" && c.FormAccepted == nil
+		if f.Claims != nil || isOfTargetFile {
 			names = []string{c.Name}
 		}
 		switch {
