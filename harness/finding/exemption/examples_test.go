@@ -228,6 +228,8 @@ func TestExemptionsEndWithTheirCauses(t *testing.T) {
 
 		{"no-disk: put=a +kill=n1 -kill +kill=n1 -kill final=,,,", "no lost writes", harness.ClaimViolated},
 		{"no-disk: put=a +kill=n1 -kill +kill=n2 -kill final=,,,", "no lost writes", "undecided"},
+		{"no-disk quorum: put=a +kill=n3 -kill get=", "no stale reads", harness.ClaimNotChecked},
+		{"no-disk quorum: +kill=n3 put=a get= -kill", "no stale reads", harness.ClaimViolated},
 		{"no-disk quorum: +kill=n1 -kill put=a get= +kill=n2 -kill", "no stale reads", harness.ClaimViolated},
 	} {
 		got := claimNamed(assess(t, c.script), c.claim)

@@ -48,7 +48,8 @@ type row struct {
 var table = []row{
 	{
 		LostDisk, "after a node had lost its data", "reads, listings, expiry, copies",
-		"Reads of a write that began before a disk was lost, rolled back or damaged, unless " +
+		"Reads of a write that began before a node without a disk was dead, or before the end of a fault that " +
+			"lost, rolled back or damaged a disk, unless " +
 			"[`damage.survives`](TARGET-FILES.md#damage) lists the fault. Later writes count again. That node's " +
 			"own copies stay exempt, except from `converges` after a rollback or a wipe. In the reference store, a " +
 			"write whose copies were all on lost disks, and a key that was on a rolled-back one.",

@@ -49,7 +49,15 @@ func (all Faults) Losing(least Loss) Faults {
 // Such a node then counts towards read quorums without the writes that it has acknowledged. Writes
 // that begin after a span were never on its disk.
 func (all Faults) DiskLosses() Spans {
-	return all.Losing(LosesDisk).Where(func(w Window) bool { return !w.Fault.IsLossTolerated() }).Spans()
+	losses := all.Losing(LosesDisk).Where(func(w Window) bool { return !w.Fault.IsLossTolerated() })
+	spans := losses.Spans()
+	for _, dead := range losses.ProvenStops() { // a node without a disk has nothing more to lose then
+		i := slices.IndexFunc(spans, func(s Span) bool { return s.ID == dead.ID })
+		if dead.Diskless && !dead.Does(harness.KillsAgain) {
+			spans[i].To = dead.From
+		}
+	}
+	return spans
 }
 
 // DiskDamage returns the times in which nodes ran on damaged, old or emptied files. They have no end,
