@@ -125,7 +125,7 @@ func TestOddStores(t *testing.T) {
 		{"exceeds", repeats, "broken", scans, "--listings exceeds-limit"},
 		{oddity: "exceeds", claims: exceeds},
 		{"plus-is-space", Claims{}, "broken", special, "keys with spaces and +"},
-		{"lowers-prefix", Claims{}, "broken", special, "keys with %"},
+		{"lowers-prefix", Claims{}, "broken", special, "keys that differ in case"},
 		{"late", Claims{}, "broken", ttl, "--ttl-granularity"},
 		{oddity: "late", claims: Claims{TTLGranularity: time.Minute}},
 		{"late", Claims{TTLGranularity: time.Hour}, "skipped", ttl, "may need 1h"},
