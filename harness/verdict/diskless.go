@@ -11,7 +11,13 @@ import (
 // disklessRemarks says what the kills of a store without a disk have not shown.
 func disklessRemarks(p harness.Plan, h []harness.Op) (remarks []string) {
 	kills := timeline.Attempts(h).Where(func(w timeline.Window) bool { return w.Fault.Diskless })
-	if killed := slices.DeleteFunc(kills.Nodes(), p.Layout.HoldsNoData); len(killed) == 1 && len(p.Nodes) > 1 {
+	killed := slices.DeleteFunc(kills.Nodes(), p.Layout.HoldsNoData)
+	switch {
+	case len(killed) != 1 || len(p.Nodes) < 2:
+	case kills[0].Fault.SurvivesWipe:
+		remarks = append(remarks, "only "+story.Nodes(killed)+" was killed, so this run does not show that the "+
+			"store keeps its data if each node restarts in turn: add --nemesis kill=rolling")
+	default:
 		remarks = append(remarks, "only "+story.Nodes(killed)+" was killed, because the store has no disk; "+
 			"other seeds and hunts kill the other nodes")
 	}

@@ -13,8 +13,12 @@ func TestDisklessRemarksNameTheKilledNodes(t *testing.T) {
 		return harness.Op{Process: harness.NemesisProcess, Kind: harness.Invoke, Fault: &f}
 	}
 
+	surviving := kill("f1", "n2", true)
+	surviving.Fault.SurvivesWipe = true
+
 	for want, h := range map[string][]harness.Op{
 		"":                   {kill("f1", "n1", false), kill("f2", "n2", false)},
+		"kill=rolling":       {surviving},
 		"only n2 was killed": {kill("f1", "n2", true), kill("f2", "n2", true)},
 	} {
 		got := strings.Join(disklessRemarks(harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}, h), "")
