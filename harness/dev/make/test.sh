@@ -41,7 +41,7 @@ changed_packages() {
 concurrent() {
 	local package
 	while read -r package; do
-		if grep -qsE '^[[:space:]]+go |\.Go\(' ".${package#cartwheel}"/*.go; then echo "$package"; fi
+		if grep -qsE '^[[:space:]]+go |\.Go\(|parallel\.(Each|Map)\(' ".${package#cartwheel}"/*.go; then echo "$package"; fi
 	done
 }
 
