@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 
+	"google.golang.org/grpc"
+
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/reference"
@@ -15,7 +17,6 @@ import (
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/thirdparty"
-	"cartwheel/store/client"
 )
 
 // simulatesTargetFile reports whether a job simulates the reference store as a third-party store.
@@ -71,29 +72,19 @@ func (t *simulatedTarget) Exec(ctx context.Context, n harness.NodeID, words []st
 		return "", 0, fmt.Errorf("%s does not run", n)
 	}
 
-	admin, err := t.dialAdmin(t.cluster.Address(n))
-	if err != nil {
-		return "", 0, err
-	}
-
-	output, err := public.Node{Admin: admin, Dial: t.dialAdmin}.Run(ctx, words[1:])
+	output, err := public.NodeOver(t.cluster.Address(n), t.dialAsOperator).Run(ctx, words[1:])
 	if err != nil {
 		return err.Error(), 1, ctx.Err()
 	}
 	return output, 0, nil
 }
 
-func (t *simulatedTarget) dialAdmin(address string) (*client.Admin, error) {
+func (t *simulatedTarget) dialAsOperator(address string) (grpc.ClientConnInterface, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return nil, err
 	}
-
-	conn, err := t.cluster.Conn(operatorNumber, harness.NodeID(host))
-	if err != nil {
-		return nil, err
-	}
-	return client.NewAdmin(conn), nil
+	return t.cluster.Conn(operatorNumber, harness.NodeID(host))
 }
 
 // simulationOfTargetFile returns a function that makes the cluster of the run, and the target that

@@ -280,7 +280,9 @@ func TestFailedHealExcusesTheStoreWhoeverInjects(t *testing.T) {
 			configure(&fx.options)
 
 			res, _, _ := fx.run(t)
-			hasFailed := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Evidence.FailedAt > 0 })
+			hasFailed := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
+				return f.Evidence.FailedAt > 0
+			})
 			if !hasFailed || res.Verdict != harness.Unknown {
 				t.Errorf("%s: got %s, and a failed fault: %t; want unknown: %s", caller, res.Verdict, hasFailed, joinReasons(res))
 			}

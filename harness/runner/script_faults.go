@@ -84,7 +84,9 @@ func (d *Driver) admit(f harness.Fault) (_ *scriptInjection, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	f.ID, f.Start, f.Stop, f.Then = fmt.Sprint("f", len(d.faults)+1), d.load.now(), d.load.now(), ""
-	in := &scriptInjection{Driver: d, injection: d.load.beginFault(f), index: len(d.faults), injected: make(chan struct{})}
+	in := &scriptInjection{
+		Driver: d, injection: d.load.beginFault(f), index: len(d.faults), injected: make(chan struct{}),
+	}
 	in.injection.stage.advanceTo(faultRecovering) // the script waits for a restart, so its time limit must count
 	d.faults, d.heals[f.ID] = append(d.faults, in.injection.fault), in.end
 	return in, true

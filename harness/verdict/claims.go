@@ -31,7 +31,8 @@ func (a *Assessment) claimsOfSeveralFindings(h *batch.History) (all []harness.Cl
 
 	if a.claimPlan.exercises(property.FieldMergeClaim) {
 		all = append(all, property.FieldMergeResult(a.Plan.Terms, h, findings(func(f harness.Finding) bool {
-			return !slices.Contains(wholeRunCheckers, f.Checker) && cmp.Or(f.Workload, a.Plan.Workload) == field.Workload
+			return !slices.Contains(wholeRunCheckers, f.Checker) &&
+				cmp.Or(f.Workload, a.Plan.Workload) == field.Workload
 		})))
 	}
 	if a.claimPlan.exercises(crash.StartsOnDamageClaim) {

@@ -129,7 +129,8 @@ func (b breakage) excuse(f *harness.Finding, isExcused func(harness.Anomaly) boo
 	left := slices.DeleteFunc(slices.Clone(f.Anomalies), isExcused)
 	if len(left) == 0 && (len(f.Anomalies) > 0 || isExcused(harness.Anomaly{})) {
 		*f = harness.Finding{
-			Checker: f.Checker, Workload: f.Workload, Properties: f.Properties, Verdict: harness.Unknown, Doubt: b.doubt,
+			Checker: f.Checker, Workload: f.Workload, Properties: f.Properties,
+			Verdict: harness.Unknown, Doubt: b.doubt,
 			Summary: fmt.Sprintf("%s, so this proves nothing: %s", b.why, label.DescribeViolation(*f)),
 			Exempt:  map[string]int{string(b.exemption): max(1, len(f.Anomalies))},
 		}

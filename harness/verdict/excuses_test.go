@@ -101,10 +101,10 @@ func TestAnnouncedViolationStandsOnlyIfItPrecedesAFailedFault(t *testing.T) {
 	h := batch.Of(checkertest.History(t, `0 get x at=1s node=n1 ok
 		0 get x at=6s node=n1 ok`))
 	for line, want := range map[int]harness.Verdict{1: harness.Invalid, 3: harness.Unknown} {
-		a := Assessment{Result: harness.Result{
+		a := Assessment{
 			Faults:   []harness.FaultRecord{{Evidence: harness.Evidence{FailedAt: 5 * time.Second}}},
 			Findings: []harness.Finding{{Checker: "recency", Verdict: harness.Unknown}},
-		}}
+		}
 		a.breakages = breakagesOf(a.Result, nil)
 
 		if a.KeepAnnounced([]harness.Finding{invalidFinding("recency", "stale-read", line)}, h); a.Decide().Verdict != want {

@@ -66,7 +66,8 @@ func planClaims(p harness.Plan, w harness.Workload, isScript bool) claimPlan {
 
 	if p.ThirdParty() {
 		plan.rows = slices.Concat(planModel(p), planCopies(p, w), planAvailability(p),
-			planWorkloadClaims(p.Terms, strings.Split(p.Workload, together.Separator)), planLocalQuorum(p.Terms, checkers))
+			planWorkloadClaims(p.Terms, strings.Split(p.Workload, together.Separator)),
+			planLocalQuorum(p.Terms, checkers))
 	}
 	plan.rows = append(plan.rows, planFurtherCheckers(p.Terms, checkers)...)
 	return plan
@@ -192,7 +193,9 @@ func planLocalQuorum(t harness.Terms, checkers []harness.Finding) []plannedClaim
 	obstacle := cmp.Or(obstacleIf(len(t.Zones) == 0, noZones),
 		obstacleIf(t.Model == harness.Linearizable || t.Model == harness.QuorumSiblings, "the consistency model claims more"),
 		obstacleIf(!hasChecker, "this workload does not check it"))
-	return []plannedClaim{{name: string(property.NoStaleReadsInZone), need: required, obstacle: obstacle, isStated: true}}
+	return []plannedClaim{
+		{name: string(property.NoStaleReadsInZone), need: required, obstacle: obstacle, isStated: true},
+	}
 }
 
 func obstacleIf(condition bool, obstacle string) string {

@@ -39,7 +39,8 @@ func TestNoStatedClaimVanishes(t *testing.T) {
 		},
 	} {
 		got := planClaims(thirdPartyPlan("unique", c.state), harness.Workload{CrashReads: true}, false).complete(nil)
-		if len(got) != 1 || got[0].Name != name || !strings.Contains(got[0].Detail, c.says) || got[0].Missed() != c.isMissed {
+		if len(got) != 1 || got[0].Name != name || !strings.Contains(got[0].Detail, c.says) ||
+			got[0].Missed() != c.isMissed {
 			t.Errorf("got %+v, want only %s with %q, missed: %t", got, name, c.says, c.isMissed)
 		}
 	}

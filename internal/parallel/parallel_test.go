@@ -11,8 +11,8 @@ import (
 
 func TestCallsOverlapAndBeginInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		start := time.Now()
-		began := parallel.Map([]time.Duration{3 * time.Second, time.Second, 0}, func(length time.Duration) time.Duration {
+		start, lengths := time.Now(), []time.Duration{3 * time.Second, time.Second, 0}
+		began := parallel.Map(lengths, func(length time.Duration) time.Duration {
 			defer time.Sleep(length)
 			return time.Since(start)
 		})

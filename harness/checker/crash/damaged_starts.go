@@ -22,9 +22,10 @@ func StartsOnDamageResult(h []harness.Op, findings []harness.Finding) harness.Cl
 	faults := claim.CaseCounter{Name: StartsOnDamageClaim, Singular: "fault", Plural: "faults"}
 	for _, w := range timeline.Windows(h) {
 		blames := func(a harness.Anomaly) bool { return slices.Contains(a.Faults, w.Fault.ID) }
+		isBlamedBy := func(f harness.Finding) bool { return slices.ContainsFunc(f.Anomalies, blames) }
 		switch {
 		case w.Fault.Disk == nil || !w.Fault.Disk.MustStart:
-		case slices.ContainsFunc(findings, func(f harness.Finding) bool { return slices.ContainsFunc(f.Anomalies, blames) }):
+		case slices.ContainsFunc(findings, isBlamedBy):
 			faults.Violate()
 		case w.IsVerified() && w.Fault.Disk.AtRest():
 			faults.Pass()

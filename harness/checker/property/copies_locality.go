@@ -130,7 +130,8 @@ func (s *copySamples) peerLossBehind(n harness.NodeID, attempts []copyAttempt) *
 		persists := before.from < w.InjectionEnded || second.failure != nil && second.from < w.Healing ||
 			nodestate.TimedOut(*first.failure, first.to-first.from)
 		isOtherCause := func(other timeline.Span) bool { return other.ID != f.ID && mayHarmNode(other.Fault) }
-		if takesPeers && persists && !slices.ContainsFunc(s.faults.Spans().Between(before.from, first.to), isOtherCause) {
+		active := s.faults.Spans().Between(before.from, first.to)
+		if takesPeers && persists && !slices.ContainsFunc(active, isOtherCause) {
 			return f
 		}
 	}

@@ -28,7 +28,8 @@ func steadyPeriods(p harness.Plan, h []harness.Op, requests batch.Requests) (all
 	limits := p.Terms.TimeLimits
 	options := timeline.PeriodOptions{
 		Nodes: p.Nodes, From: warmUp, To: last.Inv.Time,
-		Notice: limits.Notice, Recovery: AllowedRecoveryTime(limits), Settle: cmp.Or(limits.Settle, harness.DefaultSettle),
+		Notice: limits.Notice, Recovery: AllowedRecoveryTime(limits),
+		Settle: cmp.Or(limits.Settle, harness.DefaultSettle),
 		HaveServed: func(nodes []harness.NodeID, from, to time.Duration) bool {
 			return hasEveryNodeServed(requests.Between(from, to), nodes)
 		},
@@ -43,7 +44,8 @@ func steadyPeriods(p harness.Plan, h []harness.Op, requests batch.Requests) (all
 func hasEveryNodeServed(requests batch.Requests, nodes []harness.NodeID) bool {
 	silent := slices.Clone(nodes)
 	for r := range requests.Where(batch.Request.Served).All() {
-		if silent = slices.DeleteFunc(silent, func(n harness.NodeID) bool { return n == r.Inv.Node }); len(silent) == 0 {
+		silent = slices.DeleteFunc(silent, func(n harness.NodeID) bool { return n == r.Inv.Node })
+		if len(silent) == 0 {
 			return true
 		}
 	}

@@ -73,12 +73,15 @@ type scriptedFault struct {
 func assess(t *testing.T, script string) harness.Result {
 	t.Helper()
 	words, steps, _ := strings.Cut(script, ":")
-	r := &scriptedRun{words: strings.Fields(words), phase: harness.Load, incidents: map[harness.NodeID][]crash.Incident{}}
+	r := &scriptedRun{words: strings.Fields(words), phase: harness.Load}
+	r.incidents = map[harness.NodeID][]crash.Incident{}
 	r.plan = harness.Plan{Workload: "register", Nodes: []harness.NodeID{"n1", "n2", "n3", "n4"}}
 	r.plan.Terms = harness.Terms{
 		Model: harness.EventuallyOne, TimeLimits: harness.TimeLimits{Notice: 2 * time.Second, Settle: 20 * time.Second},
 	}
-	r.plan.Terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL, harness.GetLocal}
+	r.plan.Terms.Can = []string{
+		harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL, harness.GetLocal,
+	}
 	for _, word := range r.words {
 		claims[word](&r.plan)
 	}

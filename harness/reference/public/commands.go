@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
@@ -17,9 +19,17 @@ const commandTimeout = 10 * time.Second
 
 // A Node runs the commands of the target file on one node.
 type Node struct {
-	Admin *client.Admin
-	// Dial reaches another node at its address.
+	Address string
+	// Dial reaches any node. Run does not close what it returns.
 	Dial func(address string) (*client.Admin, error)
+}
+
+// NodeOver returns a node that is reached through existing connections, such as a simulation's.
+func NodeOver(address string, connect func(address string) (grpc.ClientConnInterface, error)) Node {
+	return Node{address, func(address string) (*client.Admin, error) {
+		conn, err := connect(address)
+		return client.NewAdmin(conn), err
+	}}
 }
 
 // Run runs a command, whose words lack the program's name, and returns what it prints.
@@ -27,7 +37,11 @@ func (n Node) Run(ctx context.Context, words []string) (output string, err error
 	limited, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 
-	view, err := n.Admin.Members(limited)
+	admin, err := n.Dial(n.Address)
+	if err != nil {
+		return "", err
+	}
+	view, err := admin.Members(limited)
 	if err != nil {
 		return "", err
 	}
@@ -36,25 +50,25 @@ func (n Node) Run(ctx context.Context, words []string) (output string, err error
 	case name == "members":
 		return listMembers(view), nil
 	case name == "quiescent":
-		return "", checkQuiescent(limited, n.Admin)
+		return "", checkQuiescent(limited, admin)
 	case name == "scrub":
-		_, err := n.Admin.Trees(ctx, true)
+		_, err := admin.Trees(ctx, true)
 		return "checked the hash trees\n", err
 	case name == "settled":
-		return "", checkNoDataMoving(limited, n.Admin, view)
+		return "", checkNoDataMoving(limited, admin, view)
 	case name == "zones" && len(args) == 1:
-		return "", setZones(ctx, n.Admin, view, args[0])
+		return "", setZones(ctx, admin, view, args[0])
 	case name == "join" && len(args) == 2:
 		member, err := n.Dial(args[0]) // only a member can change the members
 		if err != nil {
 			return "", err
 		}
 		join := client.Wish{Kind: client.WishJoin, Node: view.Node, Zone: &args[1]}
-		return "", errors.Join(commitMemberChanges(limited, member, join), member.Close())
+		return "", commitMemberChanges(limited, member, join)
 	case name == "leave":
-		return "", leave(limited, n.Admin, view)
+		return "", leave(limited, admin, view)
 	case name == "remove" && len(args) == 1:
-		return "", removeByForce(limited, n.Admin, view, harness.NodeID(args[0]))
+		return "", removeByForce(limited, admin, view, harness.NodeID(args[0]))
 	}
 	return "", fmt.Errorf("unknown command %q", words)
 }

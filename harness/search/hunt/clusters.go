@@ -1,7 +1,6 @@
 package hunt
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -162,12 +161,6 @@ func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 // damaged.
 func (c *pooledCluster) isHealthyAfter(res harness.Result) bool {
 	return (res.Verdict == harness.Valid || res.Thin) && c.Reusable()
-}
-
-// reset stops the nodes and forgets their past, so that the next run starts new ones.
-func (c *pooledCluster) reset(ctx context.Context) error {
-	c.name, c.seeds, c.runs, c.pastFaultKinds, c.bytes = "", nil, nil, nil, 0
-	return c.Stop(ctx)
 }
 
 // isReusableAfter reports whether nothing of a run can affect a later run on the same cluster.

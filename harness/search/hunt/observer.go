@@ -244,7 +244,8 @@ type callOutcomes struct {
 // recordCallOutcome adds a call to those of its workload.
 func recordCallOutcome(calls map[string]callOutcomes, key string, outcome harness.Kind, failure string) {
 	owner := together.Owner(key)
-	calls[owner] = callOutcomes{calls[owner].hasSucceeded || outcome == harness.OK, cmp.Or(calls[owner].firstError, failure)}
+	earlier := calls[owner]
+	calls[owner] = callOutcomes{earlier.hasSucceeded || outcome == harness.OK, cmp.Or(earlier.firstError, failure)}
 }
 
 // optionalCallOutcomes returns the outcomes of scans, adds, appends, puts with a TTL and calls for

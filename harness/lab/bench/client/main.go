@@ -56,7 +56,7 @@ func serve(in *json.Decoder, out *json.Encoder) error {
 		return err
 	}
 
-	conn, err := rpc.Dial(hello.Address)
+	conn, err := rpc.DialFromOutside(hello.Address)
 	if err != nil {
 		return err
 	}

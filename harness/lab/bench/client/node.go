@@ -28,16 +28,11 @@ func runNodeCommand(words []string) error {
 	dial := func(address string) (*client.Admin, error) {
 		return client.DialAdmin(address, client.Options{Timeout: adminTimeout})
 	}
-	admin, err := dial("127.0.0.1:7070")
-	if err != nil {
-		return err
-	}
-
-	output, err := public.Node{Admin: admin, Dial: dial}.Run(context.Background(), words)
+	output, err := public.Node{Address: "127.0.0.1:7070", Dial: dial}.Run(context.Background(), words)
 	if err == nil {
 		fmt.Print(output)
 	}
-	return errors.Join(err, admin.Close())
+	return err
 }
 
 // execStore becomes the store. The arguments are the node's name and the store's flags.
