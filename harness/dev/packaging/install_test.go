@@ -22,7 +22,11 @@ type method struct {
 }
 
 var methods = []method{
-	{"go install", `GOBIN=$into go install -buildvcs=auto ./harness/cmd/cartwheel ./store/cmd/...`, "", false},
+	// The flags undo those of Make. Without its own path, the program could not find the checkout.
+	{
+		"go install", `GOBIN=$into go install -buildvcs=auto -trimpath=false ./harness/cmd/cartwheel ./store/cmd/...`,
+		"", false,
+	},
 	{"make install", `make install DESTDIR=$into PREFIX=/usr`, "usr/bin", true},
 	{"archive", `tar -xzf $made/*.tar.gz -C $into --strip-components=1`, "bin", false},
 	{"Debian package", `dpkg-deb -x $made/*.deb $into`, "usr/bin", false},
