@@ -8,6 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt/result"
 )
 
@@ -114,14 +115,20 @@ func TestNoEpisodeTakesTheTimeOfASetting(t *testing.T) {
 }
 
 func TestSweepKillsEachNodeOfADisklessStore(t *testing.T) {
-	p := plannerWithEpisodes(engine.Test{}, persistentState{})
-	p.part.Plan.Budget = 3 * time.Minute
-	p.offer.Diskless, p.offer.DataNodes = true, engine.NodeNames(3)
+	for offered, want := range map[string][]string{
+		"one":     {"kill=n1", "kill=n2", "kill=n3"},
+		"rolling": {"kill=rolling"}, // of a store that survives a wipe
+	} {
+		p := plannerWithEpisodes(engine.Test{}, persistentState{})
+		p.part.Plan.Budget = 3 * time.Minute
+		p.offer.Diskless, p.offer.DataNodes = true, engine.NodeNames(3)
+		p.offer.Faults = []launch.FaultChoice{{Kind: "kill", Names: slices.Compact([]string{"one", offered})}}
 
-	rounds := p.passRoundsUntil(forever, 10*time.Second)
-	for _, n := range p.offer.DataNodes {
-		if !slices.ContainsFunc(rounds, func(r round) bool { return r.Nemesis == "kill="+string(n) }) {
-			t.Errorf("none of %d rounds kills %s", len(rounds), n)
+		rounds := p.passRoundsUntil(forever, 10*time.Second)
+		for _, kill := range want {
+			if !slices.ContainsFunc(rounds, func(r round) bool { return r.Nemesis == kill }) {
+				t.Errorf("with kill=%s: none of %d rounds has %s", offered, len(rounds), kill)
+			}
 		}
 	}
 }
