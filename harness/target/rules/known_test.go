@@ -25,7 +25,7 @@ func TestDeviationsOfTheStore(t *testing.T) {
 		{"trims", "changed-value without faults", "accepted: changed-value without faults"},
 		{"truncates", "truncated-listing under kill", "broken: " + truncated},
 		{"truncates", truncated + " in scan", "accepted: " + truncated + " in scan"},
-		{"truncates lowers", truncated, "broken: listed-phantom-key without faults"},
+		{"truncates drops-query", truncated, "broken: listed-phantom-key without faults"},
 	} {
 		o := bridge.Options{
 			Command: strings.Fields("testdata/deviating.py " + c.deviations),

@@ -15,7 +15,7 @@ def do(op, deviations=sys.argv[1:]):
             return {"keys": [key]}
         keys = sorted(k for k in data if k.startswith(key) and k > op["after"])
         page = keys[:op["limit"]]
-        shown = [k.lower() if "lowers" in deviations and k.endswith("-A") else k for k in page]
+        shown = [k.split("?")[0] if "drops-query" in deviations else k for k in page]
         return {"keys": shown, "next": page[-1] if page != keys else None}
     if f == "add" and hello.get("workload") == "counter":
         amount = int(op["element"])
