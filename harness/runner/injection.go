@@ -58,6 +58,9 @@ func (in *injection) followChange(earlier []harness.Fault) {
 // inject injects and verifies the fault. Problems become part of the evidence.
 func (in *injection) inject(ctx context.Context) {
 	f, e := in.fault, &in.evidence
+	// Only the heal records what becomes of a change. A replay knows that earlier than the run did,
+	// and must write the same lines.
+	f.Then = ""
 	in.recordAction(f, timeline.Inject, func() (err error) {
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, in.opts.FaultLimit+in.opts.Overtime)
