@@ -41,7 +41,7 @@ type Workload struct {
 	// CrashReads asks for samples of the nodes' copies by [GetLocal], and for their check: during
 	// the load, around faults and before the final reads.
 	CrashReads bool
-	// Rereads lets clients [Get] keys that were written during a fault, while it is healed and
+	// Rereads lets clients [Get] keys that a replica may have missed, while a fault is healed and
 	// while members change. The generator does not see these reads.
 	Rereads bool
 	// KeepsRate lets a thread go on under a fault while its request hangs, if no other is free. The

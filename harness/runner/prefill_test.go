@@ -99,6 +99,35 @@ func TestKeysThatAReplicaMissedAreReadThroughANewMember(t *testing.T) {
 	})
 }
 
+func TestEarlierKeysAreReadThroughANewMemberWithoutAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fx := newJoinFixture(t)
+		fx.options.Workload.Rereads, fx.options.Schedule = true, fx.options.Schedule[1:]
+		_, h, err := fx.run(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		join := fx.options.Schedule[0].Start
+		isEarlier, read := map[string]bool{}, map[string]bool{}
+		for _, op := range h {
+			switch {
+			case op.Kind != harness.OK:
+			case op.F == harness.Put:
+				isEarlier[op.Key] = op.Time < join
+			case op.F == harness.Get && op.Time < join:
+				t.Errorf("%s was read at %v, before any fault", op.Key, op.Time)
+			case op.F == harness.Get && op.Node == "n5" && isEarlier[op.Key]:
+				read[op.Key] = true
+			}
+		}
+
+		if len(read) < 100 {
+			t.Errorf("%d earlier keys were read through the new member, want the latest 100", len(read))
+		}
+	})
+}
+
 func TestThreadThatMovesToANewMemberIsANewProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newJoinFixture(t)

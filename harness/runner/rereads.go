@@ -24,9 +24,11 @@ const (
 // rereadState are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum
 // shows only on a key that a replica has missed, and only until that replica is repaired. The
 // workloads alone would miss that short time, because they have moved on to other keys when the
-// fault is healed.
+// fault is healed. A new owner has missed every write, so a change of members needs no outage.
 type rereadState struct {
 	outages           atomic.Int32 // active faults that may keep writes from a replica
+	moves             atomic.Int32 // membership changes in progress
+	hasMoved          atomic.Bool  // a membership change has begun
 	actionsInProgress atomic.Int32 // heals and membership changes in progress
 	until             atomic.Int64 // when the rereads after the last heal or change end
 	remaining         atomic.Int32 // reads that may still be sent
@@ -34,10 +36,12 @@ type rereadState struct {
 
 	// Only the scheduler uses the following fields.
 	keys               []string // written during outages, oldest first
+	keysAtRest         []string // the latest that were written outside of membership changes
+	keysDuringMoves    []string // and during them
 	lastKey            string   // the key of the last acknowledged write
 	due                time.Duration
 	membershipChanging bool // a node was joining or leaving at the last check
-	// A sweep reads each key in the field keys once, before the store has time to repair a new
+	// A sweep reads each remembered key once, before the store has time to repair a new
 	// owner.
 	sweep      []string         // the keys that are still to be read
 	sweepNodes []harness.NodeID // the nodes through which the sweep reads; nil: any node
@@ -54,6 +58,9 @@ func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func(
 		return func() { x.outages.Add(1) }
 	case !moves:
 		x.outages.Add(-1)
+	default:
+		x.moves.Add(1)
+		x.hasMoved.Store(true)
 	}
 
 	x.actionsInProgress.Add(1)
@@ -63,6 +70,7 @@ func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func(
 		x.remaining.Store(rereadsMax)
 		x.actionsInProgress.Add(-1)
 		if moves {
+			x.moves.Add(-1)
 			x.sweepDue.Store(true)
 		}
 	}
@@ -81,15 +89,37 @@ func (x *rereadState) notePossiblyMissedWrite(op harness.Op) {
 		return
 	}
 	x.lastKey = op.Key
-	if x.outages.Load() > 0 && !slices.Contains(x.keys, op.Key) {
-		x.keys = append(x.keys[max(0, len(x.keys)-missedKeysMax+1):], op.Key)
+	switch {
+	case x.outages.Load() > 0:
+		x.keys = appendNewKey(x.keys, op.Key, missedKeysMax)
+	case x.moves.Load() > 0:
+		x.keysDuringMoves = appendNewKey(x.keysDuringMoves, op.Key, rereadWindowKeys)
+	default:
+		x.keysAtRest = appendNewKey(x.keysAtRest, op.Key, rereadWindowKeys)
 	}
 }
 
-// beginSweep starts to read all keys that a replica may have missed, oldest first.
+// appendNewKey appends a key unless it is there. It forgets the oldest keys beyond the limit.
+func appendNewKey(keys []string, key string, limit int) []string {
+	if slices.Contains(keys, key) {
+		return keys
+	}
+	return append(keys[max(0, len(keys)-limit+1):], key)
+}
+
+// beginSweep starts to read all keys that a replica may have missed, first those of outages.
 func (x *rereadState) beginSweep(receivers []harness.NodeID) {
-	x.sweep = slices.Clone(x.keys)
+	x.sweep = slices.Concat(x.keys, x.keysAtRest, x.keysDuringMoves)
 	x.sweepNodes = receivers
+}
+
+// likeliestMissedKeys returns the keys among which a reread chooses. More replicas lack a write that
+// was made during an outage, so others count only if there is none.
+func (x *rereadState) likeliestMissedKeys() []string {
+	if len(x.keys) == 0 && x.hasMoved.Load() {
+		return slices.Concat(x.keysAtRest, x.keysDuringMoves)
+	}
+	return x.keys[max(0, len(x.keys)-rereadWindowKeys):]
 }
 
 // rereadIfDue begins a read if one is due, and reports whether it has. Half of the clients stay
@@ -104,19 +134,22 @@ func (s *scheduler) rereadIfDue(c harness.GenContext) bool {
 	}
 
 	x.membershipChanging = moving
-	if len(x.keys) == 0 || c.Time < x.due {
+	if c.Time < x.due {
 		return false
 	}
 
 	op, ok := s.nextSweepRead(c)
 	if !ok {
 		over := x.actionsInProgress.Load() == 0 && int64(c.Time) > x.until.Load()
-		if over || 2*len(c.Free) <= len(c.All) || x.remaining.Add(-1) < 0 {
+		if over || 2*len(c.Free) <= len(c.All) {
 			return false
 		}
-		latest := x.keys[max(0, len(x.keys)-rereadWindowKeys):]
+		keys := x.likeliestMissedKeys()
+		if len(keys) == 0 || x.remaining.Add(-1) < 0 {
+			return false
+		}
 		op.Process = c.Free[c.Rand.IntN(len(c.Free))]
-		op.Key = latest[c.Rand.IntN(len(latest))]
+		op.Key = keys[c.Rand.IntN(len(keys))]
 	}
 
 	x.due = c.Time + rereadEvery
