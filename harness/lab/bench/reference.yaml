@@ -4,17 +4,19 @@
 #   bin/cartwheel images --tag search [--mutant ID]
 name: cartwheel
 about: the reference store, through its public API alone
-promises: '{{if eq .Settings.quorum "strict"}}quorum+{{end}}siblings'
-availability: 'majority{{if eq .Settings.quorum "strict"}},away=1{{if ge .Zones 3}},away=zone{{end}}{{end}}'
+promises: '{{if ne .Settings.quorum "sloppy"}}quorum+{{end}}siblings'
+availability: >-
+  {{if eq .Settings.quorum "read-one"}}none{{else}}majority{{end}}
+  {{- if eq .Settings.quorum "strict"}},away=1{{if ge .Zones 3}},away=zone{{end}}{{end}}
 durable-replicas: '{{ne .Settings.copies "hidden"}}'
 replication:
   n: '{{if ne .Settings.copies "hidden"}}3{{end}}'
-  w: '{{if ne .Settings.copies "hidden"}}2{{end}}'
+  w: '{{if eq .Settings.copies "hidden"}}{{else if eq .Settings.quorum "read-one"}}3{{else}}2{{end}}'
   sloppy: '{{and (eq .Settings.quorum "sloppy") (ne .Settings.copies "hidden")}}'
   converges: '{{ne .Settings.copies "hidden"}}'
   zones: '{{if .Zones}}3{{end}}' # with --zones, as many as there are
 listings:
-  promises: '{{if eq .Settings.quorum "strict"}}quorum{{else}}eventual{{end}}'
+  promises: '{{if ne .Settings.quorum "sloppy"}}quorum{{else}}eventual{{end}}'
   ordered: true
 ttl-granularity: 100ms
 image: cartwheel-store:${STORE_TAG:-search}
@@ -59,10 +61,10 @@ events:
   cleanup: dropped records that other nodes own
   tombstone collection: collected tombstones
 settings:
-  quorum: [sloppy, strict]
+  quorum: [sloppy, strict, read-one]
   copies: [with-owners, without-owners, hidden]
 meanings:
   copies: whether the client has get-local and owners, only get-local, or neither
-  quorum: whether fallback nodes count towards R and W
+  quorum: R = W = 2 with or without fallback nodes, or R = 1 and W = 3 without them
 vary:
   quorum: [sloppy, strict]

@@ -27,16 +27,22 @@ func Abilities(settings map[string]string) harness.Abilities {
 type Client struct {
 	keys  *client.Client
 	admin *client.Admin
-	mode  store.Mode
+	read  store.ReadOptions
+	write store.WriteOptions
 }
 
 var _ harness.Doer = Client{}
 
 // NewClient returns a client that does not own its connection. Without writeIDs, these are random.
 func NewClient(conn grpc.ClientConnInterface, settings map[string]string, writeIDs store.Rand) Client {
-	c := Client{client.New(conn, client.Options{Rand: writeIDs}), client.NewAdmin(conn), store.Sloppy}
-	if settings["quorum"] == "strict" {
-		c.mode = store.Strict
+	c := Client{keys: client.New(conn, client.Options{Rand: writeIDs}), admin: client.NewAdmin(conn)}
+	switch settings["quorum"] {
+	case "strict":
+		c.read.Mode, c.write.Mode = store.Strict, store.Strict
+	case "read-one":
+		c.read, c.write = store.ReadOptions{Mode: store.Strict, R: 1}, store.WriteOptions{Mode: store.Strict, W: 3}
+	default:
+		c.read.Mode, c.write.Mode = store.Sloppy, store.Sloppy
 	}
 	return c
 }
@@ -60,11 +66,12 @@ func (c Client) Delete(ctx context.Context, key string, token []byte, _ harness.
 
 // Do performs any function that [Abilities] can list.
 func (c Client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
-	key, write := store.Key(op.Key), store.WriteOptions{Mode: c.mode, TTL: op.TTL}
+	key, write := store.Key(op.Key), c.write
+	write.TTL = op.TTL
 	switch op.F {
 	case harness.Get:
 		var read store.ReadResult
-		read, err = c.keys.Get(ctx, key, store.ReadOptions{Mode: c.mode})
+		read, err = c.keys.Get(ctx, key, c.read)
 		r.Siblings, r.Token = siblingsOf(read.Siblings), read.Context
 	case harness.Put, harness.PutTTL:
 		_, err = c.keys.Put(ctx, key, []byte(op.Value), op.Context, write)
