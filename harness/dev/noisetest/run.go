@@ -94,6 +94,8 @@ func expectSameCheck(t testing.TB, res harness.Result, w harness.Workload, lines
 // A noisyChecker replaces the sentences of a checker with noise.
 type noisyChecker struct{ harness.Checker }
 
+func (c noisyChecker) Workload() string { return batch.NamedFinding(c.Checker).Workload }
+
 func (c noisyChecker) WithPlan(p harness.Plan) harness.Checker {
 	if inner, ok := c.Checker.(harness.PlanAware); ok {
 		return noisyChecker{inner.WithPlan(p)}
