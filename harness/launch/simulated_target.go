@@ -108,6 +108,8 @@ func (p preparedJob) simulationOfTargetFile(
 	}
 
 	tier.Extend = func(c *sim.Cluster) harness.Cluster { return thirdPartySimulation{c, p.store.Damage} }
+	// The file's commands ask for the status, which has figures of the storage engine.
+	tier.Wire.UnhashedMethods = []string{public.StatusMethod}
 	p.Session.Shell, p.Session.OwnsNodes = t, true
 	newCluster = func() (c *sim.Cluster, err error) {
 		t.cluster, err = sim.NewStore(tier, reference.Configure(settings))

@@ -57,17 +57,31 @@ func TestCheckersOfThirdPartyStoresPassTheReferenceStore(t *testing.T) {
 	}
 }
 
-func TestSimulationOfATargetFileRepeats(t *testing.T) {
-	results := t.TempDir()
-	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--target", referenceTargetFile, "--seed", "1",
-		"--nemesis", "kill,membership,disk=full", "--time", "10s", "--rate", "15", "--results", results)
-	if code != exitValid || !strings.Contains(out, "N = 3") {
-		t.Fatalf("got exit code %d, want %d and the claims of the file:\n%s\n%s", code, exitValid, out, stderr)
+func TestTargetFileOfTheReferenceStoreLacksItsOwnWorkloads(t *testing.T) {
+	for target, want := range map[string]bool{"cartwheel": true, referenceTargetFile: false} {
+		code, out, stderr := cartwheel(nil, "targets", target)
+		if got := strings.Contains(out, "cart-hints"); code != exitValid || got != want {
+			t.Errorf("%s: got exit code %d, and cart-hints is listed: %v, want %v:\n%s", target, code, got, want, stderr)
+		}
 	}
+}
 
-	code, out, stderr = cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
-	if code != exitValid || !strings.Contains(out, "EQUAL: ") {
-		t.Errorf("got exit code %d, want %d and EQUAL:\n%s\n%s", code, exitValid, out, stderr)
+func TestSimulationOfATargetFileRepeats(t *testing.T) {
+	for _, flags := range []string{
+		"--seed 1 --nemesis kill,membership,disk=full --time 10s",
+		"--seed 699 --nemesis disk --overlap none --time 20s --workload scan --unusual-keys --set quorum=read-one",
+	} {
+		results := t.TempDir()
+		args := []string{"test", "--cluster", "sim", "--target", referenceTargetFile, "--rate", "15", "--results", results}
+		code, out, stderr := cartwheel(nil, append(args, strings.Fields(flags)...)...)
+		if code != exitValid || !strings.Contains(out, "N = 3") {
+			t.Fatalf("%s: got exit code %d, want %d and the file's claims:\n%s\n%s", flags, code, exitValid, out, stderr)
+		}
+
+		code, out, stderr = cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
+		if code != exitValid || !strings.Contains(out, "EQUAL: ") {
+			t.Errorf("%s: got exit code %d, want %d and EQUAL:\n%s\n%s", flags, code, exitValid, out, stderr)
+		}
 	}
 }
 

@@ -113,7 +113,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	}
 
 	describeTimes(b, s)
-	if s.Name == harness.ReferenceStoreName {
+	if s.Name == harness.ReferenceStoreName && s.Protocol == nil { // not a target file of that name
 		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(reference.SettingNames()))
 		describeReferenceWorkloads(b)
 	}

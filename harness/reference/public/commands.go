@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/store"
 	"cartwheel/store/client"
+	"cartwheel/store/storepb"
 )
 
 // commandTimeout limits all commands but two: a scrub yields to clients, and new zones move data.
@@ -84,6 +85,9 @@ func listMembers(view client.Members) string {
 	}
 	return list.String()
 }
+
+// StatusMethod is the gRPC method with which commands ask a node whether it has work left.
+const StatusMethod = storepb.Admin_Status_FullMethodName
 
 func checkQuiescent(ctx context.Context, admin *client.Admin) error {
 	status, err := admin.Status(ctx)

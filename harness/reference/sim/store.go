@@ -71,6 +71,7 @@ func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {
 		o.Wire.MessageBytesMax = rpc.MessageSizeBytesMax
 	}
 	o.Wire.MarkNotSent = rpc.NotSent
-	o.Wire.UnhashedMethod = storepb.Admin_Backup_FullMethodName // its size depends on compactions
+	// The size of a backup depends on compactions.
+	o.Wire.UnhashedMethods = append([]string{storepb.Admin_Backup_FullMethodName}, o.Wire.UnhashedMethods...)
 	return New(o)
 }

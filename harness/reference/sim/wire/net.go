@@ -27,9 +27,9 @@ type Options struct {
 	// MarkNotSent, if set, wraps the error of a call that definitely reached no process because
 	// nothing was listening. Real client libraries mark such errors too.
 	MarkNotSent func(error) error
-	// UnhashedMethod optionally names a method whose replies are not deterministic. Their bytes are
-	// left out of the packet's hash.
-	UnhashedMethod string
+	// UnhashedMethods are those whose replies are not deterministic. Their bytes are left out of the
+	// packet's hash.
+	UnhashedMethods []string
 	// GroupOf, if set, returns the group that a process belongs to, or "". Blocking a group's link
 	// blocks that link for all its members.
 	GroupOf func(harness.NodeID) harness.NodeID

@@ -3,6 +3,7 @@ package wire
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -249,7 +250,7 @@ func (p *Proc) respond(call *rpcCall, r rpcResponse) {
 		r.status, wire = canonicalStatus(r.status)
 		name = fate.Hash(name, fate.Bytes(wire))
 	}
-	if call.method == p.net.opts.UnhashedMethod {
+	if slices.Contains(p.net.opts.UnhashedMethods, call.method) {
 		name = 0
 	}
 	name += hashMetadata(r.header) + hashMetadata(r.trailer)
