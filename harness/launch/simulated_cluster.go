@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
@@ -28,6 +29,13 @@ var (
 // Enlist has nothing to prepare: a machine that was added or wiped always starts with seed nodes.
 func (thirdPartySimulation) Enlist(context.Context, harness.NodeID, []harness.NodeID) error {
 	return nil
+}
+
+// Restart lets the instant pass. Otherwise the node's first messages would race with the next action,
+// such as the restart of their receiver.
+func (c thirdPartySimulation) Restart(ctx context.Context, n harness.NodeID) error {
+	defer time.Sleep(time.Nanosecond)
+	return c.Cluster.Restart(ctx, n)
 }
 
 func (c thirdPartySimulation) DamagedNodes() int { return c.damage.DamagedNodes() }
