@@ -30,6 +30,9 @@ counts as found when the expected checker reports the expected anomaly. A crash,
 another anomaly does not count. Then the same runs are made with the correct store. These control
 runs must be valid.
 
+With --outside the store is tested as a third-party store, with the claims of
+harness/lab/bench/reference.yaml. Any violation then counts.
+
 harness/lab/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
 Without IDs all bugs are tested; in containers only those that are marked for it. Results are
 saved after every run, and --resume continues after an interruption.
@@ -39,14 +42,20 @@ run is invalid, 2 the control runs have no verdict.`,
 		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker
+  cartwheel mutants --outside                   # the checkers that test your store
   cartwheel mutants --control 1000 --document harness/lab/mutation/catalogue/README.md
   cartwheel mutants --resume results/20260101T000000Z-mutants`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {
 			if s.Mutants, err = mutants.SelectByID(ids, gate, s.Cluster); err != nil {
 				return err
 			}
-			if document != "" && s.Cluster != "sim" {
-				return fmt.Errorf("%w: --document publishes results in simulation only", errUsage)
+			if (document != "" || s.Outside) && s.Cluster != "sim" {
+				return fmt.Errorf("%w: --document and --outside work in simulation only", errUsage)
+			}
+			if s.Outside {
+				if s.Mutants, err = mutants.SelectVisible(s.Mutants, len(ids) > 0); err != nil {
+					return err
+				}
 			}
 			if err := mutation.DocumentKind.CheckNamed(document); err != nil {
 				return err
@@ -78,6 +87,7 @@ run is invalid, 2 the control runs have no verdict.`,
 	f.IntVar(&s.ControlRuns, "control", 0, "minimum number of runs of the correct store")
 	f.IntVar(&s.Workers, "workers", 0, "number of simulated runs at the same time (default: one for each core)")
 	f.BoolVar(&gate, "gate", false, "only the bugs that CI tests")
+	f.BoolVar(&s.Outside, "outside", false, "test the store through its public API alone, as a third-party store")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&resume, "resume", "", "resume the interrupted campaign in this folder")
 	f.StringVar(&document, "document", "",

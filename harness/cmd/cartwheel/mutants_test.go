@@ -54,6 +54,8 @@ func TestMutantsAreChosenByID(t *testing.T) {
 			"M14", "--cluster", "docker", "--document",
 			"x",
 		}, want: "in simulation"},
+		{name: "invisible", args: []string{"M102", "--outside"}, want: "invisible from outside: the file's client"},
+		{name: "outside in containers", args: []string{"--outside", "--cluster", "docker"}, want: "in simulation"},
 		{name: "cluster", args: []string{"--cluster", "cloud"}, want: "cloud"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

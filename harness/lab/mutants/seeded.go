@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -31,6 +32,7 @@ const (
 // CatalogueCampaign tests whether the harness finds bugs of the catalogue.
 type CatalogueCampaign struct {
 	Mutants     []mutation.Mutant
+	Outside     bool // the runs have [mutation.TargetFile]
 	Cluster     string
 	Seed        uint64
 	Runs        int           // maximum runs per mutant
@@ -63,6 +65,17 @@ func SelectByID(ids []string, gate bool, cluster string) ([]mutation.Mutant, err
 	return chosen, errors.Join(errs...)
 }
 
+// SelectVisible returns those mutants that can be tested from outside. It is an error if the user has
+// named another.
+func SelectVisible(all []mutation.Mutant, named bool) ([]mutation.Mutant, error) {
+	for _, m := range all {
+		if named && m.Invisible != "" {
+			return nil, fmt.Errorf("%w: %s is invisible from outside: %s", program.ErrUsage, m.ID, m.Invisible)
+		}
+	}
+	return mutation.FromOutside(all), nil
+}
+
 // Run tests the mutants and the control. After an error the matrix has the results so far, and no
 // rows if nothing was started.
 func (s CatalogueCampaign) Run(ctx context.Context, c *Checkout) (x mutation.Matrix, err error) {
@@ -73,6 +86,7 @@ func (s CatalogueCampaign) Run(ctx context.Context, c *Checkout) (x mutation.Mat
 
 	stamp := func(x mutation.Matrix) mutation.Matrix {
 		x.Source, x.Backend, x.Runs, x.Time = source, s.Cluster, s.Runs, s.Time
+		x.Outside = s.Outside
 		return x
 	}
 
@@ -150,9 +164,9 @@ func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err
 	if err := decode(data, &x); err != nil {
 		return x, fmt.Errorf("%s: %w", file, err)
 	}
-	if x.Source != source || x.Backend != s.Cluster || x.Time != s.Time {
+	if x.Source != source || x.Backend != s.Cluster || x.Time != s.Time || x.Outside != s.Outside {
 		return x, fmt.Errorf(
-			"%s has results of other code, another cluster or another length of load: start again without --resume",
+			"%s has results of other code, or of another --cluster, --budget or --outside: start again without --resume",
 			file)
 	}
 	return x, nil
@@ -172,7 +186,13 @@ func (s CatalogueCampaign) runTrial(
 		Time:     s.Time,
 		Overlay:  t.Overlay,
 	}
-	j.Results = filepath.Join(s.ResultsDir, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed))
+	words := strings.Fields(t.Workload)
+	if s.Outside {
+		j.Target, j.Workload, j.Settings = filepath.Join(c.Root, mutation.TargetFile), words[0], words[1:]
+		j.UnusualKeys = true
+	}
+	folder := fmt.Sprintf("%s-%s-%s-%d", t.Mutant, strings.Join(words, "-"), t.Nemesis, t.Seed)
+	j.Results = filepath.Join(s.ResultsDir, folder)
 
 	// An interrupted campaign may have left files there.
 	if err := errors.Join(os.RemoveAll(j.Results), os.MkdirAll(j.Results, 0o755)); err != nil {
@@ -204,7 +224,7 @@ func (s CatalogueCampaign) printAttempt(t mutation.Trial, a mutation.Attempt) {
 // PublishMatrix saves a matrix as data beside the catalogue, and as a table in the named file. If
 // part is set, the matrix covers only some mutants and the other rows are kept.
 func PublishMatrix(x mutation.Matrix, root, name string, part bool) error {
-	file := filepath.Join(root, mutation.PublishedFile)
+	file := mutation.PublishedFile(root, x.Outside)
 	p := x.Publish()
 	if part {
 		before, err := mutation.Load(file)
@@ -216,9 +236,12 @@ func PublishMatrix(x mutation.Matrix, root, name string, part bool) error {
 		}
 	}
 
-	text, err := p.Document()
+	if err := p.Save(file); err != nil {
+		return err
+	}
+	text, err := mutation.Document(root)
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.Save(file), mutation.DocumentKind.WriteNamed(name, text))
+	return mutation.DocumentKind.WriteNamed(name, text)
 }

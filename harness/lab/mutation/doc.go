@@ -14,5 +14,7 @@
 // does not count. The correct store, the control, does the same runs and must stay valid.
 // Otherwise a harness that always reports errors would kill all mutants.
 //
+// [FromOutside] adapts mutants to runs that treat the store as a third-party store.
+//
 // The package knows no cluster. The caller of Run says how to do one trial.
 package mutation

@@ -19,9 +19,10 @@ import (
 type Matrix struct {
 	// digest of the tested code, see [SourceOf]
 	Source  string        `json:"source,omitempty"`
-	Backend string        `json:"world,omitempty"` // "sim" or "docker"
-	Runs    int           `json:"runs,omitempty"`  // most runs of each mutant
-	Time    time.Duration `json:"time,omitempty"`  // length of the load in each run
+	Backend string        `json:"world,omitempty"`   // "sim" or "docker"
+	Runs    int           `json:"runs,omitempty"`    // most runs of each mutant
+	Time    time.Duration `json:"time,omitempty"`    // length of the load in each run
+	Outside bool          `json:"outside,omitempty"` // the runs had [TargetFile]
 	Mutants []Row         `json:"mutants"`
 	Control []ControlRun  `json:"control"`
 }
@@ -184,9 +185,9 @@ func (x Matrix) WriteText(w io.Writer) error {
 			killed = "yes"
 		}
 		length, took := r.Spent()
-		fmt.Fprintf(t, "%s\t%s\t%d\t%v\t%v\t%s: %s\t%s\t%s\n",
+		fmt.Fprintf(t, "%s\t%s\t%d\t%v\t%v\t%s\t%s\t%s\n",
 			r.Mutant.ID, killed, len(r.Attempts), length.Round(time.Second), took.Round(100*time.Millisecond),
-			r.Mutant.Checker, r.Mutant.Kind, formatReports(r.First()), r.Mutant.Title)
+			r.Mutant.expected(), formatReports(r.First()), r.Mutant.Title)
 	}
 
 	if err := t.Flush(); err != nil {
@@ -215,8 +216,7 @@ func (x Matrix) writeUnexpectedOutcomes(b *strings.Builder) {
 		if r.Killed {
 			continue
 		}
-		fmt.Fprintf(b, "\n%s survived: %s\n  %s had to report %q.\n",
-			r.Mutant.ID, r.Mutant.Mechanism, r.Mutant.Checker, r.Mutant.Kind)
+		fmt.Fprintf(b, "\n%s survived: %s\n  expected %s\n", r.Mutant.ID, r.Mutant.Mechanism, r.Mutant.expected())
 		for _, a := range r.Attempts {
 			fmt.Fprintf(b, "  %s\n", a.describe())
 		}

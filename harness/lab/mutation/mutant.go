@@ -26,17 +26,30 @@ type Mutant struct {
 	Gate   bool   `json:"gate,omitempty"`   // CI tests it
 	Docker bool   `json:"docker,omitempty"` // tested in containers, too
 	Edits  []Edit `json:"edits"`
+
+	// Outside is the run that triggers the bug with [TargetFile]: a workload, settings of that file,
+	// and faults, as in "register quorum=strict; partition".
+	Outside   string `json:"-"`
+	Invisible string `json:"-"` // why there is no such run
+}
+
+// expected names the report that detects the mutant.
+func (m Mutant) expected() string {
+	if m.Checker == "" {
+		return "any violation"
+	}
+	return m.Checker + ": " + m.Kind
 }
 
 // equal reports whether both mutants seed the same bug with the same edits and test it in the same
-// way, so that they can share results. Gate and Docker may differ.
+// way, so that they can share results. The fields for other kinds of campaigns may differ.
 func (m Mutant) equal(o Mutant) bool {
 	return m.isSameBug(o) && slices.Equal(m.Edits, o.Edits)
 }
 
 // isSameBug is like equal but ignores the edits, which change when the store's code is refactored.
 func (m Mutant) isSameBug(o Mutant) bool {
-	m.Gate, m.Docker, m.Edits = o.Gate, o.Docker, o.Edits
+	m.Gate, m.Docker, m.Outside, m.Invisible, m.Edits = o.Gate, o.Docker, o.Outside, o.Invisible, o.Edits
 	return reflect.DeepEqual(m, o)
 }
 
@@ -145,6 +158,7 @@ func (m *Mutant) setField(name, value string) error {
 	texts := map[string]*string{
 		"id": &m.ID, "title": &m.Title, "mechanism": &m.Mechanism, "checker": &m.Checker,
 		"kind": &m.Kind, "workload": &m.Workload, "nemesis": &m.Nemesis, "unseen": &m.Unseen,
+		"outside": &m.Outside, "invisible": &m.Invisible,
 	}
 
 	if flag := map[string]*bool{"gate": &m.Gate, "docker": &m.Docker}[name]; flag != nil {
@@ -199,6 +213,9 @@ func (m Mutant) validate() error {
 		}
 	}
 
+	if m.Outside != "" && !strings.Contains(m.Outside, "; ") {
+		errs = append(errs, fmt.Errorf(`outside is %q, want the form "workload; faults"`, m.Outside))
+	}
 	if len(m.Edits) == 0 {
 		errs = append(errs, errors.New("no edit"))
 	}

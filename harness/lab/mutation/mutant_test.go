@@ -65,6 +65,7 @@ func TestParseErrorsNameTheCause(t *testing.T) {
 		{"twice", "gate: yes", "gate: yes\nid: M01", "id is there twice"},
 		{"no field", "gate: yes", "gate: yes\nwhat", "name: value"},
 		{"no flag", "gate: yes", "gate: no", "want yes or nothing"},
+		{"no faults from outside", "gate: yes", "outside: cart", `"workload; faults"`},
 		{"open mark", "b.go --\n", "b.go\n", "not closed"},
 		{"no replacement", "two\n-- to --\n", "two\n", "no -- to --"},
 		{"outside", "b.go --", "../b.go --", "changes nothing"},
@@ -168,6 +169,9 @@ func TestCatalogueFitsTheStore(t *testing.T) {
 			}
 			if _, err := mutatedFiles(root, m); err != nil {
 				t.Fatal(err)
+			}
+			if (m.Outside == "") == (m.Invisible == "") {
+				t.Error(`want either the field "outside" or the field "invisible"`)
 			}
 		})
 	}

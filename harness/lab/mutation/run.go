@@ -225,10 +225,11 @@ func (o Options) runTrial(ctx context.Context, t Trial) (a Attempt, broken bool)
 	return a, errors.Is(err, ErrBuild)
 }
 
-// killsMutant reports whether the mutant's checker has reported the mutant's kind of anomaly.
+// killsMutant reports whether the mutant's checker has reported the mutant's kind of anomaly. If
+// the mutant names no checker, any anomaly counts.
 func killsMutant(reports []Report, m Mutant) bool {
 	for _, r := range reports {
-		if r.Checker == m.Checker && r.Kind == m.Kind && r.Count > 0 {
+		if m.Checker == "" || r.Checker == m.Checker && r.Kind == m.Kind {
 			return true
 		}
 	}

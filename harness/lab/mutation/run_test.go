@@ -374,12 +374,7 @@ var rewrite = flag.Bool("rewrite", false,
 
 // harness/lab/mutation/catalogue/README.md must match what published.json generates.
 func TestGoldenDetection(t *testing.T) {
-	p, err := Load("../../../" + PublishedFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	want, err := p.Document()
+	want, err := Document("../../..")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -393,9 +388,8 @@ func TestGoldenDetection(t *testing.T) {
 
 	got, err := os.ReadFile(name)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("harness/lab/mutation/catalogue/README.md is not what %s gives (%v): "+
-			"'make mutants NAME=all' measures again, 'make golden' writes it from what was measured",
-			PublishedFile, err)
+		t.Errorf("harness/lab/mutation/catalogue/README.md is not what the published results give (%v): "+
+			"'make mutants NAME=all' measures again, 'make golden' writes it from what was measured", err)
 	}
 }
 
@@ -436,7 +430,7 @@ func TestPartOfTheCatalogueIsPublished(t *testing.T) {
 		t.Errorf("result, error %v (-want +got):\n%s", err, diff)
 	}
 
-	page, err := got.Document()
+	page, err := got.document(Published{Outside: true})
 	if err != nil || !bytes.Contains(page, []byte("**2 of 2 seeded bugs were detected.**")) ||
 		!bytes.Contains(page, fmt.Appendf(nil, "| %s | %s | %s; %s | not measured",
 			all[2].ID, all[2].Title, all[2].Workload, all[2].Nemesis)) {
