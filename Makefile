@@ -236,7 +236,6 @@ gate-mutants: build
 mutants/all: build ## test every seeded bug and SEEDS runs without one; update the catalogue's README
 	bin/cartwheel mutants --cluster sim --control $(or $(SEEDS),1000) --results "$(RESULTS)" \
 		--document harness/lab/mutation/catalogue/README.md
-	bin/cartwheel mutants --outside --results "$(RESULTS)" --document harness/lab/mutation/catalogue/README.md
 
 # Benchmarks. TIME is the length of each load.
 

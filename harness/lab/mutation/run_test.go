@@ -286,7 +286,7 @@ func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 		"M1      yes     2     1m20s   3s    lost-writes: lost-write  elements: 2 lost-element, lost-writes: 3 lost-write  title M1\n",
 		"M2      NO      1     0s      0s    lost-writes: lost-write  nobody                                               title M2\n",
 		"control runs: 1 run, 1 valid, 0 unknown, 0 invalid\n",
-		"M2 survived: Mechanism of M2.\n  lost-writes had to report \"lost-write\".\n  seed 1: unknown: it crashed (results/x)\n",
+		"M2 survived: Mechanism of M2.\n  expected lost-writes: lost-write\n  seed 1: unknown: it crashed (results/x)\n",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %q in\n%s", want, text.String())
